@@ -9,8 +9,11 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+
+from msgspec.structs import replace
 
 from benches import (
     avro,
@@ -22,8 +25,10 @@ from benches import (
     deck,
     distant,
     django,
+    drivers,
     explain,
     groups,
+    growth,
     imports,
     jobs,
     kafka,
@@ -33,6 +38,7 @@ from benches import (
     ordered,
     others,
     outbox,
+    page,
     patterns,
     peers,
     rabbitmq,
@@ -49,7 +55,10 @@ from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
 from benches.running import Task
 from benches.targets import Target
+from tests.pooler import pooler_of
+from tests.released import unpack
 from tests.services import CannotBeHad, Kafka, MariaDB, PostgreSQL, RabbitMQ, RedisServer
+from tests.stored import LAST_RELEASE, RELEASES
 from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import NEWEST, Program
 
@@ -82,6 +91,7 @@ ASKED_FOR = (
     "steps",
     "waiting",
     "django",
+    "drivers",
     "million",
     "operating",
     "deck",
@@ -89,9 +99,10 @@ ASKED_FOR = (
     "peers",
     "streams",
     "releases",
+    "growth",
 )
 """Suites that take long or need more packages. They run only if they are named."""
-INCLUDED = {"jobs": ("django",)}
+INCLUDED = {"jobs": ("django", "drivers")}
 """Suites that also run when another is named."""
 NEWEST_SERVERS = (
     *(each for each in NEWEST.servers if each.name in ("RabbitMQ", "PostgreSQL")),
@@ -106,6 +117,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         parser.error(f"unknown suite {min(unknown)!r}; known: {', '.join((*SUITES, *ASKED_FOR))}")
     if options.rounds is not None and options.rounds < 1:
         parser.error(f"--rounds {options.rounds} measures nothing; give 1 or more")
+    if options.released and options.suites != ["growth"]:
+        parser.error("--released is only for the suite growth; the suite releases compares times with the last release")
     if options.newest:
         try:
             os.environ.update({each.variable: str(install_program(each)) for each in NEWEST_SERVERS})
@@ -113,7 +126,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             parser.error(str(reason))
     rounds = options.rounds or (1 if options.quick else ENOUGH)
     # Only full runs are published. A quick one must not overwrite their results.
-    is_look = options.quick or options.only or rounds < ENOUGH
+    is_look = options.quick or options.only or options.released or rounds < ENOUGH
     folder = options.into or HERE / ("scratch" if is_look else "results")
     missed = False
     named = (each for suite in options.suites or SUITES for each in (suite, *INCLUDED.get(suite, ())))
@@ -121,7 +134,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         began = time.monotonic()
         _say(f"{suite}: {rounds} rounds")
         try:
-            results = RUN[suite](rounds, options.quick, options.only)
+            results = (_growth_of_release if options.released else RUN[suite])(rounds, options.quick, options.only)
         except (CannotBeHad, RuntimeError, TimeoutError) as reason:  # the other suites still run
             _say(f"{suite}: not measured, {reason}")
             missed = True
@@ -131,6 +144,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             missed = True
             continue
         path = write(results, folder)
+        if suite == "growth":
+            print(f"\n{page.growth_table(results)}")
         print(
             f"\n{suite}, {rounds} rounds in {time.monotonic() - began:.0f} s\n{summary(results)}\n-> {_shown(path)}\n"
         )
@@ -152,6 +167,9 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--rounds", type=int, help=f"{ENOUGH} by default; fewer are published only with --into")
     parser.add_argument(
         "--newest", action="store_true", help="install the newest RabbitMQ, PostgreSQL and Redis with micromamba"
+    )
+    parser.add_argument(
+        "--released", action="store_true", help=f"growth: measure release {LAST_RELEASE} instead; not published"
     )
     parser.add_argument("--into", type=Path, help="folder for the results")
     parser.add_argument("--check", action="store_true", help="exit with code 1 if a target is not met")
@@ -255,6 +273,17 @@ def _releases(rounds: int, quick: bool, only: str) -> Results:
     return conclude("releases", _of(releases.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
+def _growth(rounds: int, quick: bool, only: str, release: str = "") -> Results:
+    cases = [case for case in growth.CASES if only in case.measure]
+    runs, broker = growth.measure(cases, _say, quick=quick, release=release)
+    return conclude("growth", _of(growth.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+
+
+def _growth_of_release(rounds: int, quick: bool, only: str) -> Results:
+    with tempfile.TemporaryDirectory(prefix="acemq-") as folder:
+        return replace(_growth(rounds, quick, only, str(unpack(Path(folder)))), commit=RELEASES[LAST_RELEASE])
+
+
 def _jobs(rounds: int, quick: bool, only: str) -> Results:
     with PostgreSQL.obtain() as server, tempfile.TemporaryDirectory(prefix="acemq-") as folder:
         broker = f"PostgreSQL {server.execute('SHOW server_version').split()[0]}, SQLite {sqlite3.sqlite_version}"
@@ -298,6 +327,25 @@ def _django(rounds: int, quick: bool, only: str) -> Results:
     return conclude("django", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=django.left_out())
 
 
+def _drivers(rounds: int, quick: bool, only: str) -> Results:
+    with (
+        PostgreSQL.obtain(max_connections="300") as postgresql,
+        MariaDB.obtain() as mariadb,
+        contextmanager(pooler_of)(postgresql.url) as pooled,
+    ):
+        places = databases.Places({databases.POSTGRESQL: postgresql, databases.MARIADB: mariadb}, Path())
+        with drivers.measures(places, pooled.partition("/")[0], quick=quick) as measures:
+            runs = _runs(measures, rounds, only)
+        broker = _versions_of_databases(postgresql, mariadb)
+    targets = _of(drivers.TARGETS, only)
+    return conclude("drivers", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=drivers.left_out())
+
+
+def _versions_of_databases(postgresql: PostgreSQL, mariadb: MariaDB) -> str:
+    of_mariadb = mariadb.execute("SELECT VERSION()").strip().partition("-")[0]
+    return f"PostgreSQL {postgresql.execute('SHOW server_version').split()[0]}, MariaDB {of_mariadb}"
+
+
 def _on_databases(
     suite: str,
     measures: Callable[..., Sequence[Measure]],
@@ -311,13 +359,8 @@ def _on_databases(
             tempfile.TemporaryDirectory(prefix="acemq-") as folder,
         ):
             servers = {databases.POSTGRESQL: postgresql, databases.MARIADB: mariadb}
-            versions = (
-                f"PostgreSQL {postgresql.execute('SHOW server_version').split()[0]}",
-                f"MariaDB {mariadb.execute('SELECT VERSION()').strip().partition('-')[0]}",
-                f"SQLite {sqlite3.sqlite_version}",
-            )
+            broker = f"{_versions_of_databases(postgresql, mariadb)}, SQLite {sqlite3.sqlite_version}"
             runs = _runs(measures(databases.Places(servers, Path(folder)), quick=quick), rounds, only)
-        broker = ", ".join(versions)
         return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker, left_out=left_out)
 
     return run
@@ -352,6 +395,7 @@ RUN: dict[str, Suite] = {
     "steps": partial(_on_job_stores, "steps", steps.measures, steps.TARGETS),
     "waiting": partial(_on_job_stores, "waiting", waiting.measures, waiting.TARGETS),
     "django": _django,
+    "drivers": _drivers,
     "operating": _on_databases("operating", operating.measures, operating.TARGETS),
     "deck": _on_databases("deck", deck.measures, deck.TARGETS),
     "explain": _on_databases("explain", explain.measures, explain.TARGETS),
@@ -366,6 +410,7 @@ RUN: dict[str, Suite] = {
     "distant": _distant,
     "backup": _backup,
     "releases": _releases,
+    "growth": _growth,
     "costs": _on_broker("costs", costs.measures, costs.TARGETS),
     "ordered": _on_broker("ordered", ordered.measures, ordered.TARGETS),
     "retries": _on_broker("retries", retries.measures, retries.TARGETS),

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches import backup, distant
+from benches import backup, distant, drivers, growth
 from benches.results import Results, Spread, read, shown, two_digits
-from benches.targets import Verdict
+from benches.targets import Target, Verdict
 
 PUBLISHED = Path(__file__).parent / "results"
 
@@ -23,6 +23,7 @@ TITLES = {
     "streams": "Streams on RabbitMQ",
     "avro": "Avro",
     "jobs": "Jobs",
+    "drivers": "Jobs on each driver",
     "groups": "Groups of jobs",
     "steps": "Steps",
     "waiting": "Jobs that wait",
@@ -40,6 +41,7 @@ TITLES = {
     "telemetry": "Metrics and traces",
     "import": "Import",
     "peers": "Other libraries on RabbitMQ",
+    "growth": "Ten times the queues, partitions and tenants",
     "releases": "Beside earlier releases",
 }
 """Headings of the suites, in the order of the page."""
@@ -68,6 +70,8 @@ FIGURES = {
     "server_ms_aged": "after 90,000",
     "server_ms_old": "after 900,000",
     "rate_aged": "messages a second after 90,000",
+    "round_trips": "round trips",
+    "dry_round_trips": "those of a dry run",
 }
 """Headings of the figures that are shown, in this order."""
 _WITH_RANGE = ("rate", "p50_ms", "p99_ms", "ms", "statement_ms_aged", "statement_ms_old")
@@ -89,13 +93,16 @@ def _suite(results: Results) -> Iterator[str]:
     if verdicts := [each for each in results.verdicts if each.target.name not in _MAIN.get(results.suite, ())]:
         rows = [(each.target.name.removesuffix(f", of {each.target.peer}"), each) for each in verdicts]
         yield from _verdict_tables(rows)
+    if results.suite == "growth":
+        yield growth_table(results)
     for measure, candidates in results.measures.items():
         figures = [figure for figure in FIGURES if any(figure in found for found in candidates.values())]
         if not figures:
             continue  # its figures are in the table of targets
         yield f"### {measure[0].upper()}{measure[1:]}"
         rows = ((name, *(_cell(figure, found.get(figure)) for figure in figures)) for name, found in candidates.items())
-        things = "jobs" if results.suite in ("jobs", "django", "deck") or " jobs" in measure else "messages"
+        is_of_jobs = results.suite in ("jobs", "drivers", "django", "deck") or " jobs" in measure
+        things = "jobs" if is_of_jobs and measure != drivers.ORDERED else "messages"
         yield table(("", *(FIGURES[figure].replace("messages", things) for figure in figures)), rows)
 
 
@@ -158,11 +165,17 @@ def _cell(figure: str, spread: Spread | None) -> str:
     return shown(spread.median)
 
 
+def _goals_of(targets: Iterable[Target]) -> dict[str, str]:
+    rows = {each.name: each.name.partition(", of ")[0] for each in targets if each.promised}
+    return {name: f"{row[0].upper()}{row[1:]}" for name, row in rows.items()}
+
+
 _DISTANT, _FOR_PRODUCTION = "A whole service, 1 ms away: rate", "A whole service for production, 1 ms away: rate"
 _MAIN = {
     "distant": {
         **{distant.rate(distant.DEFAULTS, peer).name: _DISTANT for peer in distant.PEERS},
         distant.latency(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: median latency",
+        distant.processor_time(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: processor time",
         **{distant.rate(distant.PRODUCTION, peer).name: _FOR_PRODUCTION for peer in distant.PEERS},
         distant.backlog(distant.CONCURRENT).name: "Its worker on a backlog, 1 ms away, with `concurrency=16`",
         distant.backlog(distant.BATCHES).name: "Its worker on a backlog, 1 ms away, with a batch handler",
@@ -183,6 +196,7 @@ _MAIN = {
     },
     "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
     "backup": {each.name: f"During a backup, {each.name}" for each in backup.TARGETS if each.promised},
+    "growth": _goals_of(growth.TARGETS),
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
             "RabbitMQ: 128 keys at once instead of 8, handlers of 20 ms"
@@ -221,6 +235,7 @@ _MAIN = {
         "consume and acknowledge, PostgreSQL, of procrastinate": "PostgreSQL: consume",
     },
     "jobs": {"work off a backlog, 200 at once, of pgqueuer": "PostgreSQL: run jobs, 200 at once"},
+    "drivers": _goals_of(drivers.TARGETS),
     "steps": {
         "empty steps of a lone workflow, of DBOS": "PostgreSQL: empty steps of a lone workflow",
         "steps that insert a row in their transaction, of DBOS": "PostgreSQL: steps of jobs, with `once`",
@@ -292,6 +307,47 @@ def during_backup(folder: Path = PUBLISHED) -> str:
         for name, figures in (measures[backup.QUIET] | measures[backup.PEERS]).items()
     )
     return table(("ms of the database in a second", *ages), rows)
+
+
+def growth_table(results: Results) -> str:
+    """Return a row for each service and library. Each cell has the usual size, then the large one."""
+    rows: dict[tuple[str, str], list[dict[str, Spread]]] = {}
+    for case in (each for each in growth.CASES if each.measure in results.measures):
+        name = f"{case.server}, {' → '.join(map(str, case.service.sizes))} {case.service.name}"
+        row = name if case.library == growth.OURS else f"the same with {case.library}"
+        rows.setdefault((name, row), []).append(results.measures[case.measure].get(case.candidate, {}))
+
+    def cell(figure: str, sizes: list[dict[str, Spread]]) -> str:
+        is_measured = any(figure in each for each in sizes)
+        return " → ".join(_cell(figure, each.get(figure)) for each in sizes) if is_measured else ""
+
+    cells = ((row, *(cell(figure, sizes) for figure in growth.FIGURES)) for (_, row), sizes in rows.items())
+    return table(("one process", *growth.FIGURES.values()), cells)
+
+
+_UNITS = {growth.QUEUES: "queue", growth.PARTITIONS: "partition", growth.TENANTS: "tenant"}
+_UNIT_FIGURES = ("connections", "files", "threads", "memory_mb", "idle_requests")
+
+
+def unit_costs(folder: Path = PUBLISHED) -> str:
+    """Return what one more queue, partition or tenant costs: the slope from the usual size to the large one."""
+    if not (path := folder / "growth.json").exists():
+        return 'There are no results in `benches/results` yet. `make bench ARGS="growth"` measures and writes them.'
+    measures = read(path).measures
+
+    def slopes(server: str, service: growth.Service) -> Iterator[str]:
+        usual, large = (growth.Case(server, service, size) for size in service.sizes)
+        low, high = (measures[case.measure][case.candidate] for case in (usual, large))
+        for figure in _UNIT_FIGURES:
+            yield f"{round(max(0, high[figure].median - low[figure].median) / (large.size - usual.size), 1):g}"
+
+    rows = (
+        (f"{server} {unit}", *slopes(server, service))
+        for service, unit in _UNITS.items()
+        for server, services in growth.SERVICES.items()
+        if service in services
+    )
+    return table(("one more", *(growth.FIGURES[figure] for figure in _UNIT_FIGURES)), rows)
 
 
 def machines(folder: Path = PUBLISHED) -> str:

@@ -53,7 +53,7 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     database_pid: int = 0
     """Main process of a database on this machine, whose processor time is measured too."""
     backend: str = ""
-    """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`."""
+    """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`. Or a driver of jobs."""
     processes: int = 1
     """Worker processes that run tasks."""
     sent: int = 0
@@ -69,6 +69,8 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     limit: float = 8.0
     """Seconds after which the client stops and reports what it has done."""
     loop: Literal["asyncio", "uvloop"] = "asyncio"
+    is_counted: bool = False
+    """Whether the client counts its round trips, which slows it down."""
     release: str = ""
     """Folder with the package `acemq` of an earlier release, which the client then runs on."""
 

@@ -25,6 +25,8 @@ from benches import (
     databases,
     distant,
     django,
+    drivers,
+    growth,
     imports,
     jobs,
     memory,
@@ -208,6 +210,14 @@ def test_every_target_speaks_of_what_is_measured(service_measures, distant_measu
         candidates = {measure.name: {*measure.candidates} for measure in measures}
         for target in (each for each in targets if each.peer not in databases.left_out()):
             assert {target.ours, target.peer or target.ours} <= candidates[target.measure], target.name
+
+
+def test_every_target_of_the_drivers_and_of_growth_speaks_of_what_is_measured():
+    with drivers.measures(databases.Places({}, Path()), "") as measures:
+        measured = {(measure.name, name) for measure in measures for name in measure.candidates}
+    measured |= {(case.measure, case.candidate) for case in growth.CASES}
+    for target in (each for each in (*drivers.TARGETS, *growth.TARGETS) if each.peer not in drivers.left_out()):
+        assert {(target.measure, name) for name in (target.ours, target.peer or target.ours)} <= measured, target.name
 
 
 def test_every_target_of_the_backup_speaks_of_what_is_measured():
@@ -425,6 +435,20 @@ def test_the_pages_show_the_distant_service(distant_measures, tmp_path):
     assert "| A whole service | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
 
 
+def test_the_pages_show_both_sizes_of_a_service_and_the_slope_between_them(tmp_path):
+    done = [
+        Run(case.measure, case.candidate, 0, dict.fromkeys(growth.FIGURES, 10) | {"files": 6 + 3 * case.size})
+        for case in growth.CASES
+    ]
+    assert "no results" in page.unit_costs(tmp_path)
+    write(conclude("growth", growth.TARGETS, done, rounds=5, quick=False), tmp_path)
+
+    assert "| Kafka, 5 → 50 queues | 10 → 10 | 21 → 156 |" in page.benchmarks(tmp_path)
+    assert page.benchmarks(tmp_path).count("| the same with FastStream | 10 → 10 | 21 → 156 |") == 2
+    assert "| PostgreSQL tenant | 0 | 3 | 0 | 0 | 0 |" in page.unit_costs(tmp_path)
+    assert "| Kafka, 50 queues: open files | FastStream with 50 | 1 | 1 – 1 |" in page.summary(tmp_path)
+
+
 def test_each_published_result_names_its_commit():
     for path in page.PUBLISHED.glob("*.json"):
         assert re.fullmatch(r"[0-9a-f]{8}", read(path).commit), f"{path.name} was measured with uncommitted changes"
@@ -492,6 +516,24 @@ def test_the_statements_by_hand_work_on_postgresql(tmp_path: Path, postgresql, j
     assert databases.run_on(places, databases.POSTGRESQL, "raw_sql", task, filled=job == "consume")["messages"] == 200
 
 
+def test_growth_counts_a_connection_for_each_queue_on_redis():
+    pytest.importorskip("psutil")
+    cases = [growth.Case(growth.REDIS, growth.QUEUES, size) for size in (1, 4)]
+    (few, more), _ = growth.measure(cases, print, quick=True)
+
+    assert more.figures["connections"] - few.figures["connections"] == 3
+    assert 0 < few.figures["start_trips"] <= few.figures["start_requests"] < more.figures["start_requests"]
+
+
+def test_a_counted_client_reports_one_round_trip_for_an_enqueue(postgresql):
+    url = postgresql.create_database("bench_counted")
+    task = Task(job="acemq", url=url, backend="asyncpg", is_counted=True, limit=60)
+    with closing(ResidentClient("job_calls", task)) as client:
+        burst = client.burst(3, job="enqueue plain")
+
+    assert (burst.messages, burst.round_trips) == (3, 1)
+
+
 def test_check_ends_with_1_when_a_target_is_missed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def missed(rounds: int, quick: bool, only: str) -> Results:
         return conclude("memory", [OF_PEER], runs((1, 2)), rounds=rounds, quick=quick)
@@ -518,7 +560,9 @@ def test_a_look_at_some_measures_judges_them_alone_and_is_not_published(
     assert [verdict.target.name for verdict in read(path).verdicts] == ["b"]
 
 
-def test_jobs_includes_the_suite_for_django_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_jobs_includes_the_suites_for_django_and_the_drivers_once(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     ran: list[str] = []
 
     def run(suite: str, rounds: int, quick: bool, only: str) -> Results:
@@ -529,7 +573,7 @@ def test_jobs_includes_the_suite_for_django_once(tmp_path: Path, monkeypatch: py
     for named in (["jobs"], ["jobs", "django"]):
         benches.main([*named, "--into", str(tmp_path)])
 
-    assert ran == ["jobs", "django"] * 2
+    assert ran == ["jobs", "django", "drivers"] * 2
 
 
 @pytest.mark.parametrize(

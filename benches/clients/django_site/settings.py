@@ -10,6 +10,7 @@ from benches.running import Task
 _task = msgspec.json.decode(os.environ["BENCH_TASK"], type=Task)
 _url = urlsplit(_task.url)
 
+IS_ATOMIC = "atomic" in _task.promises
 SECRET_KEY = "bench"
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 INSTALLED_APPS = ["benches.clients.django_site"]
