@@ -61,17 +61,18 @@ def writers(flush_ms: int, **options: Any) -> Target:
 
 
 TARGETS = (
-    rate(DEFAULTS, FASTSTREAM, at_least=1.25),
-    rate(DEFAULTS, DBOS, at_least=3),
-    rate(DEFAULTS, BY_HAND, at_least=0.85),
+    rate(DEFAULTS, FASTSTREAM, at_least=1.7),
+    rate(DEFAULTS, DBOS, at_least=3.8),
+    rate(DEFAULTS, BY_HAND, at_least=0.92),
+    processor_time(DEFAULTS, BY_HAND, at_most=1.05),
     latency(DEFAULTS, BY_HAND, at_most=1.3),
-    rate(PRODUCTION, FASTSTREAM, at_least=1.6),
+    rate(PRODUCTION, FASTSTREAM, at_least=2),
     backlog(CONCURRENT, at_least=1.3),
     backlog(BATCHES, at_least=2.5),
     *(writers(ms, at_least=0.85) for ms in FLUSHES),
     *(rate(PRODUCTION, peer) for peer in (DBOS, BY_HAND)),
     *(latency(ours, BY_HAND) for ours in (PRODUCTION, JOBS)),
-    *(processor_time(ours, BY_HAND) for ours in (DEFAULTS, PRODUCTION, JOBS)),
+    *(processor_time(ours, BY_HAND) for ours in (PRODUCTION, JOBS)),
 )
 
 
