@@ -6,7 +6,8 @@ All figures are counts, so one round is enough. The services of a server restart
 
 from __future__ import annotations
 
-import select
+import resource
+import selectors
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -127,6 +128,8 @@ _START_SECONDS, _STOP_SECONDS = 300, 60
 _SETTLE_SECONDS = {RABBITMQ: 10, POSTGRESQL: 10, REDIS: 5, KAFKA: 35}
 """From the last start to the idle period. On Kafka, some clients of a start stay for 30 s."""
 _IDLE_SECONDS = 20
+_OPEN_FILES = 8_192
+"""The forwarders need two for each connection, which exceeds the usual limit."""
 _QUICK_SECONDS = 2
 
 
@@ -149,6 +152,8 @@ def measure(
             version, places = _SERVERS[server](stack, own, release)
             return list(_watch(stack, dict(zip(own, places, strict=True)), say, quick, release)), f"{server} {version}"
 
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, _OPEN_FILES)), hard))
     with ThreadPoolExecutor(len(_SERVERS)) as threads:
         found = list(threads.map(on, dict.fromkeys(case.server for case in cases)))
     return [run for runs, _ in found for run in runs], ", ".join(version for _, version in found)
@@ -274,8 +279,12 @@ class _Program:
 
     def wait_for_start(self) -> None:
         output = self._process.stdout
-        if not (select.select([output], [], [], _START_SECONDS)[0] and output.readline()):
-            self._fail("did not start")
+        with selectors.DefaultSelector() as selector:  # `select` takes only the first 1,024 files.
+            selector.register(output, selectors.EVENT_READ)
+            if not selector.select(_START_SECONDS):
+                self._fail(f"did not start within {_START_SECONDS} s")
+        if not output.readline():
+            self._fail("ended during its start")
 
     def stop(self) -> None:
         with suppress(subprocess.TimeoutExpired):

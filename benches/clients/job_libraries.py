@@ -9,6 +9,7 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
+from datetime import timedelta
 from functools import partial
 from typing import Any, Protocol
 
@@ -51,7 +52,7 @@ class Acemq:
     def __init__(self, task: Task, on_run: Callable[[int], None]) -> None:
         from sqlalchemy.ext.asyncio import create_async_engine
 
-        from acemq import DbJobStore, FatalError
+        from acemq import DbJobStore, RetryPolicy
         from acemq.jobs import Jobs
 
         driver = {ASYNCPG: "asyncpg", PSYCOPG: "psycopg", PGBOUNCER: "psycopg"}.get(task.backend, "asyncmy")
@@ -69,10 +70,10 @@ class Acemq:
             on_run(order.t)
             return order.id
 
-        @jobs.task("failure")
+        @jobs.task("failure", retry=RetryPolicy.fixed(2, timedelta(hours=1)))
         async def failure(order: Order) -> None:
             on_run(order.t)
-            raise FatalError("there is no such street")
+            raise ConnectionError("the mail server is away")
 
         self._plain = plain
         self._tasks = {"plain": plain, "result": result, "failure": failure}
