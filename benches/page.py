@@ -337,7 +337,9 @@ def unit_costs(folder: Path = PUBLISHED) -> str:
 
     def slopes(server: str, service: growth.Service) -> Iterator[str]:
         usual, large = (growth.Case(server, service, size) for size in service.sizes)
-        low, high = (measures[case.measure][case.candidate] for case in (usual, large))
+        low, high = (measures.get(case.measure, {}).get(case.candidate) for case in (usual, large))
+        if not (low and high):
+            raise ValueError(f'growth.json lacks a size of "{usual.measure}": run make bench ARGS="growth" again')
         for figure in _UNIT_FIGURES:
             yield f"{round(max(0, high[figure].median - low[figure].median) / (large.size - usual.size), 1):g}"
 
