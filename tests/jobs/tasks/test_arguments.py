@@ -11,6 +11,7 @@ import pydantic
 import pytest
 
 from acemq import JobRefusedError, MemoryJobStore
+from acemq.codec import changes
 from acemq.jobs import Jobs
 
 T = TypeVar("T")
@@ -150,3 +151,22 @@ def test_another_form_of_the_same_data_is_accepted(annotation, value):
 )
 def test_an_argument_may_have_more_fields_than_its_annotation(annotation, value):
     assert call(annotation, value).task == "take"
+
+
+@pytest.mark.parametrize("row", [(1, "a"), {"at": (1, 2), "on": [(None,)]}])
+def test_tuples_among_plain_data_are_not_searched_one_by_one(row, monkeypatch):
+    searched, real = [], changes._inner_parts
+    call(list, [row])
+    monkeypatch.setattr(changes, "_inner_parts", lambda part: searched.append(part) or real(part))
+    call(list, [row] * 100)
+    assert searched == []
+
+
+@pytest.mark.parametrize(
+    ("annotation", "good", "bad"),
+    [(list, (1, "a"), (1, b"a")), (list[list[Entity]], (Entity("a"),), (SpecialEntity("a"),))],
+)
+def test_a_garbled_item_is_refused_behind_tuples_that_arrive_as_lists(annotation, good, bad):
+    call(annotation, [good])
+    with pytest.raises(JobRefusedError):
+        call(annotation, [good, good, bad])
