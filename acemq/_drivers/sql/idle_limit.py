@@ -16,6 +16,7 @@ R = TypeVar("R")
 
 IDLE_SECONDS = 15
 """How long a server waits for the client between two statements."""
+_KEPT_LIMIT = "acemq.idle_limit"
 
 
 def idle_setting(seconds: int | None = None) -> dict[str, str]:
@@ -25,25 +26,38 @@ def idle_setting(seconds: int | None = None) -> dict[str, str]:
 
 @contextmanager
 def begin_with_idle_limit(
-    connection: sa.Connection, seconds: int | None = None, /, **on_postgresql: str
+    connection: sa.Connection, seconds: int | None = None, is_private: bool = False, /, **on_postgresql: str
 ) -> Generator[None]:
-    """The limit and the settings end with the transaction, since the application may use the connection next."""
+    """The limit and the settings end with the transaction, since the application may use the connection next.
+
+    `is_private`: it never does. MariaDB then keeps the limit, as it has one that spares an idle session.
+    """
     seconds = seconds or IDLE_SECONDS
-    if connection.dialect.name == "postgresql":
-        settings = (
-            f"set_config('{name}', '{value}', true)" for name, value in (idle_setting(seconds) | on_postgresql).items()
-        )
-        with _transaction(connection):
-            connection.exec_driver_sql(f"SELECT {', '.join(settings)}")
-            yield
-        return
+    must_lift = False
     try:
-        with _transaction(connection):
+        if connection.dialect.name == "postgresql":
+            settings = idle_setting(seconds) | on_postgresql
+            calls = (f"set_config('{name}', '{value}', true)" for name, value in settings.items())
+            connection.exec_driver_sql(f"SELECT {', '.join(calls)}")
+        elif must_lift := not (is_private and getattr(connection.dialect, "is_mariadb", False)):
             connection.exec_driver_sql(f"SET @acemq_wait_timeout = @@wait_timeout, wait_timeout = {seconds}")
-            yield
+        elif connection.info.get(_KEPT_LIMIT) != seconds:
+            connection.exec_driver_sql(f"SET idle_transaction_timeout = {seconds}")
+            connection.info[_KEPT_LIMIT] = seconds
+        yield  # The block may roll back and begin again, as a settlement on MariaDB does.
+        connection.commit()
+    except BaseException:
+        connection.rollback()
+        raise
     finally:
-        if not connection.invalidated:
+        if must_lift and not connection.invalidated:
             _lift_limit(connection)
+
+
+def drop_kept_limit(connection: sa.Connection) -> None:
+    """Precedes work that locks nothing for others, and so should outlast a blocked event loop."""
+    if connection.info.pop(_KEPT_LIMIT, None):
+        connection.exec_driver_sql("SET idle_transaction_timeout = DEFAULT")
 
 
 def _lift_limit(connection: sa.Connection) -> None:
@@ -58,7 +72,7 @@ def _lift_limit(connection: sa.Connection) -> None:
 
 
 def with_idle_limit(work: Work[R], seconds: int | None = None) -> Work[R]:
-    """Give work a transaction with the limit. A file has no such limit, and autocommit holds no lock while idle."""
+    """Give work on a private pool the limit. A file has no such limit, and autocommit holds no lock while idle."""
     return partial(_run_limited, work, seconds)
 
 
@@ -67,16 +81,5 @@ def _run_limited(work: Work[R], seconds: int | None, connection: sa.Connection) 
     level = connection.get_execution_options().get("isolation_level")
     if name == "sqlite" or (name, level) == ("postgresql", "AUTOCOMMIT"):
         return work(connection)
-    with begin_with_idle_limit(connection, seconds):
+    with begin_with_idle_limit(connection, seconds, True):
         return work(connection)
-
-
-@contextmanager
-def _transaction(connection: sa.Connection) -> Generator[None]:
-    """Run the block in a transaction. It may roll back and begin again, as a settlement on MariaDB does."""
-    try:
-        yield
-        connection.commit()
-    except BaseException:
-        connection.rollback()
-        raise

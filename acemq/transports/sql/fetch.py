@@ -202,13 +202,13 @@ def _fetch_by_steps(
     limit: int,
     taken: FetchResult,
 ) -> tuple[list[Row], int]:
-    if request.fence is not None:
-        asking = {"queue": request.queue, "holder": request.consumer_id, "fence": request.fence}
-        if connection.execute(statements["has_exclusive"], asking).first() is None:
-            taken.lost_exclusivity = True
-            return [], now
+    asking = {"queue": request.queue, "holder": request.consumer_id, "fence": request.fence, "now": now}
+    at, topology, has_exclusive = connection.execute(statements["clock"], asking).one()
+    taken.topology_version = decode_text(topology)
+    if request.fence is not None and not has_exclusive:
+        taken.lost_exclusivity = True
+        return [], at
     if dialect.name == "sqlite":
-        taken.topology_version = decode_text(statements.fetch_all(connection, "topology", {"now": now})[0][0])
         parameters = {
             "queue": request.queue,
             "most": limit,
@@ -217,20 +217,18 @@ def _fetch_by_steps(
             "now": now,
         }
         return statements.fetch_all(connection, "fetch", parameters), now
-    return _lock_and_fetch(connection, statements, request, limit, taken)
+    return _lock_and_fetch(connection, statements, request, limit, at), at
 
 
 def _lock_and_fetch(
-    connection: sa.Connection, statements: Statements, request: FetchRequest, limit: int, taken: FetchResult
-) -> tuple[list[Row], int]:
+    connection: sa.Connection, statements: Statements, request: FetchRequest, limit: int, at: int
+) -> list[Row]:
     """Find rows without a lock, then lock them one by one.
 
     A search that locks as it goes sees the rows of a transaction that commits meanwhile. It would take the second
     message of a batch whose first it has skipped as locked. It also touches the row behind the last one, which belongs
     to another queue.
     """
-    at, topology = connection.execute(statements["clock"]).one()
-    taken.topology_version = decode_text(topology)
     asking = {"queue": request.queue, "most": limit, "now": at}
     due = [
         row[0]
@@ -248,7 +246,7 @@ def _lock_and_fetch(
     if rows:
         chosen = {"seqs": [row[0] for row in rows], "lease": request.lease_microseconds, "fetch_id": request.fetch_id}
         connection.execute(statements["take"], chosen)
-    return rows, at
+    return rows
 
 
 def peek(connection: sa.Connection, now: int, statements: Statements, queue: int) -> FetchResult | None:

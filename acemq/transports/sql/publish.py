@@ -16,6 +16,7 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq._drivers.sql.dialects import Dialect, ErrorKind
+from acemq._drivers.sql.idle_limit import drop_kept_limit
 from acemq._drivers.sql.notifying import UNSENT
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.headers import ID, Headers, as_json, in_ascii, to_text
@@ -401,6 +402,7 @@ class SqlPublisher:
         database = self._database
 
         def work(connection: sa.Connection) -> WriteResult:
+            drop_kept_limit(connection)
             return write_messages(
                 connection, database.now(), database.dialect, database.statements, routes, portion, notice=notice
             )

@@ -21,7 +21,7 @@ from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_tran
 from acemq._drivers.sql.dialects import SQLITE, find_dialect
 from acemq._drivers.sql.errors import is_refused_login, is_server_full
 from acemq._drivers.sql.file_forks import PooledFile
-from acemq._drivers.sql.idle_limit import begin_with_idle_limit
+from acemq._drivers.sql.idle_limit import begin_with_idle_limit, drop_kept_limit
 from acemq._drivers.sql.isolation import isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
@@ -31,6 +31,7 @@ from acemq._util.aio import TaskSet
 from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.jobs.stores.sql.connecting import check_file
 from acemq.jobs.stores.sql.frozen import OWN_SETTINGS
+from acemq.jobs.stores.sql.tables import MYSQL
 
 R = TypeVar("R")
 
@@ -44,7 +45,7 @@ class JobDatabase:
         """The constructor opens no connection."""
         if durability not in ("power", "process"):
             raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
-        self.engine = engine
+        self.engine = self._given = engine
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self._of_test = connection_behind(self.sync_engine)
         """The connection of a test, in whose transaction all work runs."""
@@ -60,7 +61,9 @@ class JobDatabase:
         self.give_backs: list[Callable[[], Awaitable[bool]]] = []
         """Each returns a kept connection to the pool, and says whether it had one."""
         self._gate: PoolGate | None = None
-        if is_own:
+        if is_own and self.dialect in MYSQL:
+            self.use_own_pool()  # Handlers with `once` use the given one, and must not get the idle limit.
+        elif is_own:
             self.keep_pool_small()
         self._durability: Durability = durability
         self._callers_file = PooledFile(engine) if is_file and not is_own else None
@@ -124,7 +127,8 @@ class JobDatabase:
         elif self._is_own:
             if not has_responded:
                 self.end_idle()
-            await drop_idle(self.engine)
+            for engine in {self.engine, self._given}:
+                await drop_idle(engine)
 
     async def run_without_limit(self, work: Work[R]) -> R:
         """Run work that may take minutes. On a server, it begins its own transactions."""
@@ -162,12 +166,15 @@ class JobDatabase:
 
     @contextmanager
     def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:
+        is_private = self.engine is not self._given
         # A level for one transaction needs no round trips to undo it.
         by_statement = not self._is_own and _is_mysql_with_transactions(connection)
         with (
             isolation_level(connection, None if self._is_own or by_statement else "READ COMMITTED"),
-            connection.begin() if read_only else begin_with_idle_limit(connection, **OWN_SETTINGS),
+            connection.begin() if read_only else begin_with_idle_limit(connection, None, is_private, **OWN_SETTINGS),
         ):
+            if read_only:
+                drop_kept_limit(connection)
             if by_statement:
                 connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
             yield

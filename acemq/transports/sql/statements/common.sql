@@ -207,5 +207,8 @@ UPDATE {t}exclusive SET until_at = {now} + :lease WHERE queue_id = :queue AND ho
 -- release_exclusive
 UPDATE {t}exclusive SET until_at = 0 WHERE queue_id = :queue AND holder = :holder
 
+-- clock
+SELECT {now}, (SELECT value FROM {t}meta WHERE name = 'topology'), ({has_exclusive})
+
 -- has_exclusive
 SELECT 1 FROM {t}exclusive WHERE queue_id = :queue AND holder = :holder AND token = :fence

@@ -18,9 +18,6 @@ SELECT CASE WHEN EXISTS (SELECT 1 FROM {t}message WHERE queue_id = :queue AND st
 -- set_owner
 {add_owner} ON DUPLICATE KEY UPDATE until_at = {now} + :lease
 
--- clock
-SELECT {now}, (SELECT value FROM {t}meta WHERE name = 'topology')
-
 -- candidates_due
 SELECT seq FROM {t}message WHERE queue_id = :queue AND state = :state AND visible_at <= :now
 ORDER BY visible_at, seq LIMIT :most

@@ -4,6 +4,7 @@ import asyncio
 import secrets
 import sqlite3
 import threading
+import time
 from contextlib import closing
 
 import pytest
@@ -189,6 +190,27 @@ async def test_the_jobs_of_a_worker_that_stopped_inside_a_transaction_are_recove
     with pytest.raises(StoreUnavailableError) as lost:
         await beating
     assert lost.value.transient
+
+
+@pytest.mark.full
+@on("mariadb")
+async def test_the_idle_limit_ends_only_the_stores_own_writes(url, opened, monkeypatch):
+    monkeypatch.setattr("acemq._drivers.sql.idle_limit.IDLE_SECONDS", 1)
+    bench = await opened(url)
+    runner = bench.store._runner
+
+    def freeze(tx):
+        tx.all(sa.select(tx.tables.jobs))
+        time.sleep(1.3)
+        return len(tx.all(sa.select(tx.tables.jobs)))
+
+    await bench.add()
+    async with bench.store.location.engine.begin() as of_once:
+        asked = await of_once.exec_driver_sql("SHOW VARIABLES LIKE 'idle_transaction_timeout'")
+        assert {value for _, value in asked} <= {"0"}
+    assert await runner.read(freeze) == 1
+    with pytest.raises(StoreUnavailableError):
+        await runner.run(freeze)
 
 
 @pytest.mark.full
