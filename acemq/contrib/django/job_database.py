@@ -30,13 +30,13 @@ from acemq.jobs.stores.sql import followups, inserting, reading, schema, settlin
 from acemq.jobs.stores.sql.errors import kind_of
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of, notify_workers
-from acemq.jobs.stores.sql.results import NewStep, read_results, record_new_step
-from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
+from acemq.jobs.stores.sql.results import NewStep, record_new_step
+from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_record, to_time
 from acemq.jobs.stores.sql.single_insert import SingleInsert
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed
+from acemq.jobs.values import EncodedResult, FencedId, Inserted, NewJob, Signal, Succeed
 
 R = TypeVar("R")
 
@@ -134,10 +134,10 @@ class DjangoJobDatabase:
 
     def history(self, job_id: str) -> History | None:
         with self._borrowed() as tx:
-            if (job := reading.get(tx, job_id)) is None:
+            if (found := reading.find(tx, job_id)) is None:
                 return None
-            results = read_results(tx, [job_id]) if job.state is JobState.SUCCEEDED else {}
-            return History(job, reading.attempts(tx, job_id), results.get(job_id), to_time(tx.now))
+            place, row, result = found
+            return History(to_record(place, row), reading.attempts(tx, job_id), result, to_time(tx.now))
 
     def waiting_tasks(self, queues: Sequence[str]) -> set[str]:
         """Return the tasks of the jobs that wait in these queues."""

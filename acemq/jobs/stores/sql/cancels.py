@@ -13,9 +13,9 @@ import sqlalchemy as sa
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
-from acemq.jobs.stores.sql.inserting import stored_ids
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.waits import find_jobs
 from acemq.jobs.values import Actor, CancelResult, DeadReason
 
 
@@ -26,7 +26,7 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
         row = tx.first(sa.select(j.c.cancel_at).where(j.c.id == job_id, j.c.state > PENDING))
     is_left = row is not None
     if (row := row or next(iter(lock_runs(tx, [job_id])), None)) is None:
-        return CancelResult.TOO_LATE if stored_ids(tx, [job_id]) else CancelResult.UNKNOWN
+        return CancelResult.TOO_LATE if find_jobs(tx, [job_id]) else CancelResult.UNKNOWN
     if row["cancel_at"] is None:
         write_audit(tx, actor, "cancel", job_id, affected=[job_id], detail=note)
     if is_left:

@@ -18,8 +18,8 @@ from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, needs_inspection, storable
 from acemq.jobs.stores.sql.leases import free_keys
 from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_STARTED, Row, Values, to_microseconds
-from acemq.jobs.stores.sql.tables import KEPT, MYSQL
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.tables import KEPT
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome
 from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult
 
@@ -213,20 +213,17 @@ class Ends:
             return
         t = self._tx.tables.series
         tx = self._tx
-        made = tx.dialect_insert(t)
-        new = made.inserted if tx.dialect in MYSQL else made.excluded
-        longest = sa.case((t.c.max_us > new.max_us, t.c.max_us), else_=new.max_us)
-        changes = {"n": t.c.n + new.n, "total_us": t.c.total_us + new.total_us, "max_us": longest}
+
+        def sums(new: Any) -> Values:
+            longest = sa.case((t.c.max_us > new.max_us, t.c.max_us), else_=new.max_us)
+            return {"n": t.c.n + new.n, "total_us": t.c.total_us + new.total_us, "max_us": longest}
+
         columns = ("minute", "queue", "task", "outcome", "stripe", "n", "total_us", "max_us")
         rows: list[Values] = [
             dict(zip(columns, (tx.now // MINUTE, *key, *numbers), strict=True))
             for key, numbers in sorted(self._series.items())  # Without a fixed order, two transactions would deadlock.
         ]
-        if tx.dialect in MYSQL:
-            tx.connection.execute(made.on_duplicate_key_update(**changes), rows)
-        else:
-            keys = [column.name for column in t.primary_key]
-            tx.connection.execute(made.on_conflict_do_update(index_elements=keys, set_=changes), rows)
+        tx.insert_or_change(t, rows, sums)
 
 
 def stripe_of_caller(connection: sa.Connection, now: int) -> int:
@@ -254,4 +251,4 @@ def _is_half_done(tx: JobTransaction, row: Row, reason: DeadReason, failure: Fai
 def lock_runs(tx: JobTransaction, ids: Iterable[str]) -> Sequence[Row]:
     """Read jobs and keep others from changing them."""
     j = tx.tables.jobs
-    return tx.lock(sa.select(*(j.c[name] for name in DECIDING)).where(tx.by_id(j, sorted(set(ids)))).order_by(j.c.id))
+    return tx.lock(sa.select(*j.c[DECIDING], clock_of(tx.tables)).where(tx.by_id(j, sorted(set(ids)))).order_by(j.c.id))

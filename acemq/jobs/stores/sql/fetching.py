@@ -34,7 +34,7 @@ from acemq.jobs.stores.sql.rows import (
 )
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
-from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks
+from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
 from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, oldest_first, round_robin
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
 
@@ -294,7 +294,7 @@ def _select_subqueues(tables: JobTables) -> sa.Executable:
     q = tables.queues
     b = tables.breakers
     limits = [q.c[name] for name in ("cap", "group_cap", "rate_starts", "rate_per") if name in q.c]
-    one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups")).subquery()
+    one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups"), clock_of(tables)).subquery()
     found = (
         sa.select(s, *limits, b.c.state, b.c.until, b.c.generation, b.c.probes)
         .select_from(s.outerjoin(q, q.c.name == s.c.queue).outerjoin(b, b.c.task == s.c.task))

@@ -18,7 +18,7 @@ from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.values import Inserted, NewJob, Until
 
 _Key: TypeAlias = tuple[str, str]
@@ -36,10 +36,12 @@ def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool =
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
     if any(job.group is not None for job in jobs):
         require_groups(tx)
-    there = stored_ids(tx, [job.id for job in jobs]) if repeated else set[str]()
+    there = set(waits.find_jobs(tx, (job.id for job in jobs))) if repeated else set[str]()
     is_ordered = any(job.lock is not None or job.after for job in jobs)
     # The check comes before any write, since a caller may commit in spite of the error.
     dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
+    # This comes first, as it also tells the time.
+    shared = ensure_subqueues(tx, {(job.queue, job.task, job.node, -job.priority) for job in jobs})
     keyed = debounce.keyed_jobs(jobs, there)
     owners = _take_keys(tx, keyed)
     rows: list[Values] = []
@@ -47,7 +49,6 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         if job.id not in there and owners.get(job.id, job.id) == job.id:
             rows.append(new_row(job, tx.now))
             there.add(job.id)  # a batch may name one twice
-    shared = ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
     if tx.tables.has_groups:
         for row, turn in zip(rows, turns_of(rows, shared), strict=True):
             row["turn"] = turn
@@ -83,21 +84,12 @@ def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, i
 @lru_cache(maxsize=8)
 def _select_subqueues(tables: JobTables) -> sa.Executable:
     t = tables.subqueue_rows
-    found = sa.select(t).where(t.c.queue.in_(sa.bindparam("queues")), t.c.nonce >= 0)
+    found = sa.select(t, clock_of(tables)).where(t.c.queue.in_(sa.bindparam("queues")), t.c.nonce >= 0)
     if not tables.has_groups or tables.dialect in MYSQL:
         return found
     return found.add_columns(
         select_in(tables, "turns", {"queue": t.c.queue}, tables.jobs.c.turn).limit(1).label("turn")
     )
-
-
-def stored_ids(tx: JobTransaction, ids: Sequence[str]) -> set[str]:
-    """Return which of the jobs are in the store. One statement sees a job that moves exactly once."""
-    found: set[str] = set()
-    for chunk in chunks(ids):
-        places = (tx.tables.jobs, tx.tables.done, tx.tables.dead)
-        found |= set(tx.connection.scalars(sa.union_all(*(sa.select(t.c.id).where(t.c.id.in_(chunk)) for t in places))))
-    return found
 
 
 # Dedupe keys
@@ -179,8 +171,9 @@ def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
     keys = sorted(rows)  # two transactions would otherwise wait for each other's keys
     if tx.dialect == "postgresql" and (unlocked := [key for key in keys if rows[key]["until"] != UNTIL_STARTED]):
         # Without a lock, for which the end of the job that has the key would wait. Its start is meant to wait.
-        tx.insert_missing(t, [rows[key] for key in keys])
-        for chunk in chunks(unlocked):
+        new = tx.dialect_insert(t).on_conflict_do_nothing().returning(*t.c["task", "dedupe_key", "job_id"])
+        owners = _by_key(tx.all(new, [rows[key] for key in keys]))
+        for chunk in chunks(key for key in unlocked if key not in owners):
             owners |= _by_key(tx.all(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))
     while keys := [key for key in keys if key not in owners]:  # again if a job has ended between the two statements
         for chunk in chunks(keys):

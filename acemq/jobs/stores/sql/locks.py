@@ -25,7 +25,7 @@ def pass_on(tx: JobTransaction, keys: Collection[str]) -> set[str]:
     t = tx.tables.locks
     busy: set[str] = set()
     for chunk in chunks(sorted(keys)):  # Without a fixed order, two transactions would deadlock.
-        _lock_rows(tx, chunk)
+        tx.insert_or_change(t, [{"lock_key": key} for key in chunk], lambda _: {"head": t.c.head})  # locks them
         free = {row["lock_key"]: row["next"] for row in tx.all(_select_free(tx.tables), {"keys": chunk})}
         rows: Sequence[Row] = ()
         if ids := [each for each in free.values() if each is not None]:
@@ -53,17 +53,6 @@ def make_due(tx: JobTransaction, rows: Sequence[Row]) -> None:
 
 def due_from_now(tx: JobTransaction, table: sa.Table) -> sa.ColumnElement[Any]:
     return sa.case((table.c.due_at > tx.now, table.c.due_at), else_=sa.literal(tx.now, sa.BigInteger))
-
-
-def _lock_rows(tx: JobTransaction, keys: Sequence[str]) -> None:
-    t = tx.tables.locks
-    made = tx.dialect_insert(t)
-    same = {"head": t.c.head}
-    if tx.dialect in MYSQL:
-        made = made.on_duplicate_key_update(same)
-    else:
-        made = made.on_conflict_do_update(index_elements=["lock_key"], set_=same)
-    tx.change(made, [{"lock_key": key} for key in keys])
 
 
 @lru_cache(maxsize=8)

@@ -100,7 +100,7 @@ class FastSteps:
         self._channel = notifications.channel
         self._changes = notifications.changes
         self._can_settle = False
-        self._expects_locks = False
+        self.expects_locks = False
         """Whether `SUCCEED` has ever left out a job. Until then, the server is spared the longer statement."""
         self._bookmarks = Bookmarks()
         self._floors = Floors()
@@ -256,7 +256,7 @@ class FastSteps:
         ids, fences, places = _columns(runs, 3)
         values = (now, _array(ids), _array(fences), self._stripe, len(ids))
         try:
-            if self._expects_locks:
+            if self.expects_locks:
                 rows = await self._settling.fetch(self._succeed_and_pass_on, *values, self._channel)
             else:
                 rows = await self._settling.fetch(self._succeed, *values)
@@ -265,7 +265,7 @@ class FastSteps:
                 raise
             return [None] * len(outcomes)  # one of them was stored twice, and is in the archive already
         numbers, has_more, *_ = rows[0]
-        self._expects_locks |= has_more
+        self.expects_locks |= has_more
         written: list[bool | None] = [None if has_more else False] * len(outcomes)
         for number in numbers:
             written[places[number - 1]] = True

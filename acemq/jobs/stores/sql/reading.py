@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import timedelta
-from functools import cache
+from functools import cache, lru_cache
 
 import sqlalchemy as sa
 from msgspec.structs import replace
@@ -14,6 +14,7 @@ from acemq.jobs.stores.rules import ATTEMPTS_KEPT
 from acemq.jobs.stores.saga_reasons import as_read
 from acemq.jobs.stores.sql.fetching import CLOSED
 from acemq.jobs.stores.sql.rates import rate_holds
+from acemq.jobs.stores.sql.results import to_result
 from acemq.jobs.stores.sql.rows import (
     DELAY_VIEWS,
     LOCKED,
@@ -21,13 +22,15 @@ from acemq.jobs.stores.sql.rows import (
     STATES,
     WAITING,
     Row,
+    Values,
     maybe_time,
     to_record,
     to_time,
 )
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.tables import JobTables
+from acemq.jobs.stores.sql.transaction import JobTransaction, clock_of
 from acemq.jobs.stores.transitions import StoredBreaker, Surroundings, view_of
-from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, WorkerRecord
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, TaskResult, WorkerRecord
 
 BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
 """Columns that `StoredBreaker` has with the same name and type."""
@@ -38,35 +41,37 @@ _ALL_STATES = {**STATES, _SUCCEEDED: JobState.SUCCEEDED, _DEAD: JobState.DEAD}
 
 
 def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
-    tables = tx.tables
-    places = {Place.ACTIVE: tables.jobs, Place.ARCHIVE: tables.done, Place.DEAD: tables.dead}
-    # One statement sees a job that moves exactly once. The place alone is read so, as the tables differ.
-    while True:
-        where = (
-            sa.select(sa.literal_column(f"'{place}'", sa.Text)).where(table.c.id == job_id)
-            for place, table in places.items()
-        )
-        found = tx.connection.scalar(sa.union_all(*where))
-        if found is None:
-            return None
-        table = places[Place(found)]
-        row = tx.first(sa.select(table).where(table.c.id == job_id))
-        if row is not None:  # otherwise it has moved between the two
-            return records(tx, Place(found), [row])[0]
+    found = find(tx, job_id)
+    return None if found is None else records(tx, found[0], [found[1]])[0]
+
+
+def find(tx: JobTransaction, job_id: str) -> tuple[Place, Row, TaskResult | None] | None:
+    """Return the place, the row and the kept result of a job. One statement sees a job that moves exactly once."""
+    (found,) = tx.all(_select_job(tx.tables), {"job": job_id})
+    parts: defaultdict[str, Values] = defaultdict(dict)
+    for label, value in found.items():
+        part, _, column = label.partition("_")
+        parts[part][column] = value
+    result = parts["result"]["job_id"] and to_result(tx, parts["result"])
+    return next(((place, parts[place], result) for place in Place if parts[place]["id"] is not None), None)
+
+
+@lru_cache(maxsize=8)
+def _select_job(tables: JobTables) -> sa.Executable:
+    asked = sa.select(sa.bindparam("job", type_=sa.Text).label("job"), clock_of(tables)).subquery()
+    joined: sa.FromClause = asked
+    columns = [asked.c.clock]
+    for part, table in (*tables.places.items(), ("result", tables.results)):
+        joined = joined.outerjoin(table, table.primary_key.columns[0] == asked.c.job)
+        columns += [column.label(f"{part}_{column.name}") for column in table.c]
+    return sa.select(*columns).select_from(joined)
 
 
 def state(tx: JobTransaction, job_id: str) -> JobState | None:
-    jobs = tx.tables.jobs
-    done = tx.tables.done
-    dead = tx.tables.dead
+    jobs, done, dead = tx.tables.places.values()
+    states = {jobs: jobs.c.state, done: sa.literal_column(str(_SUCCEEDED)), dead: sa.literal_column(str(_DEAD))}
     # One statement sees a job that moves exactly once.
-    found = tx.connection.scalar(
-        sa.union_all(
-            sa.select(jobs.c.state).where(jobs.c.id == job_id),
-            sa.select(sa.literal_column(str(_SUCCEEDED), sa.Integer)).where(done.c.id == job_id),
-            sa.select(sa.literal_column(str(_DEAD), sa.Integer)).where(dead.c.id == job_id),
-        )
-    )
+    found = tx.connection.scalar(sa.union_all(*(sa.select(of).where(t.c.id == job_id) for t, of in states.items())))
     return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
 
 

@@ -12,7 +12,7 @@ from msgspec.structs import asdict
 from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.stores.sql.rows import RUNNING, Row, Values, sorted_ids
 from acemq.jobs.stores.sql.snapshots import latest_rows
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 MAX_SHARED_STEPS = 100
@@ -28,12 +28,13 @@ class NewStep(NamedTuple):
 
 def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult]:
     t = tx.tables.results
-    return {
-        row["job_id"]: TaskResult(row["task"], to_encoded(row))
-        for chunk in chunks(ids)
-        for row in tx.all(sa.select(t).where(tx.by_id(t, chunk, "job_id")))
-        if row["expires_at"] > tx.now
-    }
+    kept = sa.select(t, clock_of(tx.tables))
+    rows = (row for chunk in chunks(ids) for row in tx.all(kept.where(tx.by_id(t, chunk, "job_id"))))
+    return {row["job_id"]: result for row in rows if (result := to_result(tx, row))}
+
+
+def to_result(tx: JobTransaction, row: Row) -> TaskResult | None:
+    return TaskResult(row["task"], to_encoded(row)) if row["expires_at"] > tx.now else None
 
 
 def keep_results(tx: JobTransaction, ids: Sequence[str]) -> None:

@@ -137,6 +137,8 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._prefix: str = source.options["prefix"]
         self._used_up = UsedUpLimits(clock or SYSTEM)
         self._next_repair = 0
+        self._held_back: set[str] = set()
+        """The workers whose last fetch was the general one, which alone meets caps and half-open breakers."""
         self._set_up_or_defer(is_engine_deferred=source.is_deferred)
 
     def _set_up(self) -> None:
@@ -249,7 +251,10 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
     async def fetch(self, request: JobFetchRequest) -> Fetched:
         seen = self._notifications.changes.latest
-        if (fetched := await self._fetch_fast(request)) is None:
+        if (fetched := await self._fetch_fast(request)) is not None:
+            self._held_back.discard(request.worker)
+        else:
+            self._held_back.add(request.worker)
             fetched = await self._runner.run(partial(fetching.fetch, request=request, turns=self._runner.turns))
             self._used_up.note(fetched)
         return replace(fetched, seen=seen)
@@ -354,7 +359,8 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             left = [outcome for outcome, each in zip(outcomes, done, strict=True) if each is None]
             rest = iter(await self._runner.run(partial(settling.settle, outcomes=left)) if left else ())
             settled = [next(rest) if each is None else each for each in done]
-        self._notifications.wake()  # a cap or a half-open breaker has room again
+        if self._held_back or fast is None or fast.expects_locks or not self.capabilities.push:
+            self._notifications.wake()  # A limit may have room again, a lock be free, or the run have enqueued a job.
         return settled
 
     async def finish_in(self, within: AsyncTransaction, done: Succeed) -> bool:

@@ -16,6 +16,7 @@ from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq._drivers.sql.upgrades import added_column
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.sql.rows import DELAY_VIEWS, DELAYED
+from acemq.jobs.values import Place
 
 MYSQL = ("mysql", "mariadb")
 Column: TypeAlias = sa.Column[Any]
@@ -178,6 +179,7 @@ class JobTables:
             "dead_at id",
             *(f"{each} dead_at id" for each in ("queue", "task", "reason", "fault")),
         )
+        self.places = {Place.ACTIVE: self.jobs, Place.ARCHIVE: self.done, Place.DEAD: self.dead}
         self.attempts = self._table(
             "job_attempts",
             _key("job_id", _name(36)),

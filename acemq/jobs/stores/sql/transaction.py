@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any, Literal, TypeAlias, TypeVar, cast
 
@@ -70,10 +70,14 @@ class JobTransaction:
         """The smallest fencing token that a fetch may give now. Under the clock of a test, tokens only count."""
         return 0 if self.given_now is not None else (self.now - FENCE_EPOCH) // FENCE_TICK
 
-    def all(self, statement: sa.Executable, values: Values | None = None) -> Sequence[Row]:
+    def all(self, statement: sa.Executable, values: Values | Sequence[Values] | None = None) -> Sequence[Row]:
+        """A column `clock_of` in the statement spares `now` a statement of its own."""
         result = self.connection.execute(statement, values)
         names = tuple(map(str, result.keys()))
-        return [dict(zip(names, row, strict=True)) for row in result.all()]
+        rows = [dict(zip(names, row, strict=True)) for row in result.all()]
+        if rows and self._now is None and self.dialect != "sqlite":
+            self._now = rows[0].get("clock")
+        return rows
 
     def first(self, statement: sa.Executable) -> Row | None:
         return cast("Row | None", self.connection.execute(statement).mappings().first())
@@ -129,15 +133,18 @@ class JobTransaction:
         dialects = {"postgresql": postgresql, "sqlite": sqlite}
         return mysql.insert(table) if self.dialect in MYSQL else dialects[self.dialect].insert(table)
 
-    def upsert(self, table: sa.Table, row: Values, changes: Mapping[str, Any] | None = None) -> None:
-        """Insert the row, or change the one with its key."""
-        keys = [column.name for column in table.primary_key]
-        made = self.dialect_insert(table).values(row)
-        given = {name: value for name, value in row.items() if name not in keys} if changes is None else changes
+    def insert_or_change(self, table: sa.Table, rows: Sequence[Values], changes: Callable[[Any], Values]) -> None:
+        """Insert the rows, or change those with their keys. `changes` gets the columns of the new row."""
+        made = self.dialect_insert(table)
         if self.dialect in MYSQL:
-            self.connection.execute(made.on_duplicate_key_update(**given))
+            self.change(made.on_duplicate_key_update(changes(made.inserted)), rows)
         else:
-            self.connection.execute(made.on_conflict_do_update(index_elements=keys, set_=given))
+            self.change(made.on_conflict_do_update(index_elements=table.primary_key, set_=changes(made.excluded)), rows)
+
+    def upsert(self, table: sa.Table, row: Values, changes: Values | None = None) -> None:
+        """Insert the row, or change the one with its key."""
+        others = [name for name in row if not table.c[name].primary_key]
+        self.insert_or_change(table, [row], lambda new: changes or {name: new[name] for name in others})
 
     def lock(self, statement: Any, *, skip: bool = False) -> Sequence[Row]:
         """Read rows and lock them until the end of the transaction. SQLite locks the whole file instead.
@@ -189,6 +196,11 @@ class JobTransaction:
         if self.dialect == "sqlite":  # a parameter for each id would take SQLAlchemy longer than the statement runs
             return table.c[column].in_(sa.select(sa.func.json_each(to_text(list(ids))).table_valued("value")))
         return table.c[column].in_(sa.bindparam(None, list(ids), expanding=True))
+
+
+def clock_of(tables: JobTables) -> sa.Label[int]:
+    """The time at which the statement began, and so from before any wait for a lock."""
+    return sa.literal_column(find_dialect(tables.dialect).statement_now, sa.BigInteger).label("clock")
 
 
 def chunks(items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[list[T]]:

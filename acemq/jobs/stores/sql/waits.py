@@ -15,14 +15,13 @@ from acemq.jobs.values import NewJob, Place
 
 def find_jobs(tx: JobTransaction, ids: Iterable[str]) -> dict[str, Row]:
     """Return place and creation time of those that are in the store. One statement sees a job that moves once."""
-    places = {Place.ACTIVE: tx.tables.jobs, Place.ARCHIVE: tx.tables.done, Place.DEAD: tx.tables.dead}
     found: dict[str, Row] = {}
     for chunk in chunks(ids):
         parts = (
             sa.select(t.c.id, t.c.created_at, sa.literal_column(f"'{place}'", sa.Text).label("place")).where(
                 tx.by_id(t, chunk)
             )
-            for place, t in places.items()
+            for place, t in tx.tables.places.items()
         )
         found |= {row["id"]: row for row in tx.all(sa.union_all(*parts))}
     return found

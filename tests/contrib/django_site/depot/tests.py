@@ -2,6 +2,7 @@
 
 import threading
 from datetime import UTC, datetime, timedelta
+from unittest import mock
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -13,6 +14,7 @@ from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_
 from django.utils import timezone
 
 from acemq import ConfigurationError, MemoryJobStore
+from acemq._drivers.sql.borrowed_connection import _Borrowed
 from acemq.contrib.django import (
     TaskBackend,
     asignal_job,
@@ -110,6 +112,14 @@ class Enqueueing(WithHarness):
         assert isinstance(backend, TaskBackend)
         assert all(getattr(backend, f"supports_{each}") for each in ("defer", "async_task", "get_result", "priority"))
         assert backend.check() == []
+
+    def test_a_result_is_read_with_two_statements(self):
+        result, real = echo.enqueue(1), _Borrowed.execute
+        for status in ("READY", "SUCCESSFUL"):
+            with mock.patch.object(_Borrowed, "execute", autospec=True, side_effect=real) as statements:
+                assert echo.get_result(result.id).status == status
+            assert statements.call_count == 2
+            self.harness.run()
 
     def test_a_result_is_ready_and_nothing_runs(self):
         result = echo.enqueue(1, (2, b"3"), to={"a": None})

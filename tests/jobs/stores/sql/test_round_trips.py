@@ -1,4 +1,4 @@
-"""A call of the store with a batch takes as many round trips for many jobs as for a few."""
+"""A call of the store with a batch takes few round trips, and as many for many jobs as for a few."""
 
 import asyncio
 from contextlib import closing, suppress
@@ -13,6 +13,7 @@ from acemq.jobs.values import (
     Dedupe,
     EncodedResult,
     FailureText,
+    KeptResult,
     Place,
     Progress,
     Requeue,
@@ -165,3 +166,69 @@ async def test_a_step_is_recorded_in_one_round_trip_also_after_a_failure(counted
     both = bench.store.record_step(failed, "stale", result), bench.store.record_step(run, "third", result)
     assert await asyncio.gather(*both) == [False, True]
     assert set(await bench.store.steps(run.id)) == {"first", "second", "third"}
+
+
+async def trips_of_one_job(bench, trips, name):
+    store, used = bench.store, {}
+
+    async def count(step, call):
+        before, result = len(trips), await call
+        used[step] = len(trips) - before
+        return result
+
+    await count("insert", store.insert([bench.job()]))
+    await count("dedupe", store.insert([bench.job(dedupe=Dedupe(name, Until.DONE))]))
+    await count("lock", store.insert([bench.job(lock=name)]))
+    fetched = await count("fetch", bench.fetch(3))
+    runs = [each.job for each in fetched]
+    assert await count("start", bench.start(*runs)) == [True] * 3
+    assert not await count("idle", bench.fetch())
+    result = KeptResult(EncodedResult("1", "application/json"), HOUR)
+    assert all(await count("result", store.settle([Succeed(job=runs[0], result=result)])))
+    await bench.succeed(*runs[1:])
+    assert await count("get", store.get(runs[0].id))
+    return used
+
+
+@pytest.mark.short
+@pytest.mark.parametrize(
+    ("cluster_url", "expected"),
+    [
+        ("postgresql", {"dedupe": 7, "lock": 11, "result": 8, "get": 3}),
+        ("mariadb", {"insert": 4, "dedupe": 5, "lock": 8, "fetch": 5, "start": 5, "idle": 3, "result": 6, "get": 3}),
+    ],
+    indirect=["cluster_url"],
+)
+async def test_the_round_trips_of_a_single_job(counted, opened, expected):
+    """On MariaDB, the read drops the idle limit and the insert sets it again. MySQL needs both for each write."""
+    url, trips = counted
+    if url.startswith("mysql"):
+        pytest.skip("MySQL has no limit that spares an idle session")
+    bench = await opened(url, clock=None)
+    *_, used = [await trips_of_one_job(bench, trips, name) for name in "abc"]
+    assert {step: used[step] for step in expected} == expected
+
+
+@pytest.mark.short
+@pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
+async def test_the_end_of_a_run_causes_a_fetch_only_if_a_job_may_be_held_back(cluster_url, opened):
+    bench = await opened(cluster_url)
+    changes = bench.store._notifications.changes
+
+    async def end_wakes(run):
+        assert not await bench.fetch()
+        before = changes.latest
+        await bench.succeed(run)
+        return changes.latest > before
+
+    await bench.add()
+    assert not await end_wakes(await bench.run_one())
+    await bench.store.cap("q", 1, 1, OPERATOR)
+    await bench.add(2)
+    assert await end_wakes(await bench.run_one())
+    assert not await end_wakes(await bench.run_one())
+    for _ in range(2):
+        await bench.store.insert([bench.job(lock="a")])
+    await bench.store.cap("q", None, 2, OPERATOR)
+    for _ in range(2):
+        assert await end_wakes(await bench.run_one())
