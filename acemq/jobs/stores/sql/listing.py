@@ -109,14 +109,8 @@ def _stop_at_limit(tx: JobTransaction) -> None:
 
 def _place(tx: JobTransaction, place: Place) -> tuple[sa.Table, sa.Column[Any]]:
     """Return the table of a place, and the column by which its jobs are listed."""
-    tables = tx.tables
-    match place:
-        case Place.ACTIVE:
-            return tables.jobs, tables.jobs.c.created_at
-        case Place.ARCHIVE:
-            return tables.done, tables.done.c.finished_at
-        case Place.DEAD:
-            return tables.dead, tables.dead.c.dead_at
+    table = tx.tables.places[place]
+    return table, table.c[{Place.ACTIVE: "created_at", Place.ARCHIVE: "finished_at", Place.DEAD: "dead_at"}[place]]
 
 
 def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.ColumnElement[bool]]:
