@@ -69,7 +69,8 @@ def _select_job(tables: JobTables) -> sa.Executable:
 
 def state(tx: JobTransaction, job_id: str) -> JobState | None:
     jobs, done, dead = tx.tables.places.values()
-    states = {jobs: jobs.c.state, done: sa.literal_column(str(_SUCCEEDED)), dead: sa.literal_column(str(_DEAD))}
+    succeeded, died = (sa.literal_column(str(each), sa.Integer) for each in (_SUCCEEDED, _DEAD))
+    states = {jobs: jobs.c.state, done: succeeded, dead: died}
     # One statement sees a job that moves exactly once.
     found = tx.connection.scalar(sa.union_all(*(sa.select(of).where(t.c.id == job_id) for t, of in states.items())))
     return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
