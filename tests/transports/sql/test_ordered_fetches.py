@@ -30,7 +30,7 @@ async def test_a_backlog_needs_one_writing_fetch_for_half_of_the_prefetch(tmp_pa
 
     async def handle(number: int) -> None:
         handled.append(number)
-        fetches_before[number] = sum(each.startswith(FETCH) for each in statements)
+        fetches_before[number] = sum(FETCH in each for each in statements)
 
     async with acemq.connect(f"sqlite:///{tmp_path}/broker.db") as mq:
         ledger = await mq.ordered("ledger", int).partitions(1).keyed_by(str).declare()
