@@ -190,7 +190,8 @@ class FastSteps:
             self._bookmarks.move_to(taken)
         else:
             self._bookmarks.clear()
-            if now is None and not (bookmarks or floor or first["is_declined"]):
+            # With several sub-queues, a fetch that loses its chosen jobs to another worker leaves the others.
+            if now is None and first["ready"] <= 1 and not (bookmarks or floor or first["is_declined"]):
                 self._floors.note_full_look(request, first["now"], first["seconds"])
         if taken:
             return _to_fetched(taken)

@@ -160,6 +160,21 @@ async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_
     await until_async(finds_a_job)
 
 
+@on_postgresql
+async def test_fetch_that_loses_an_urgent_job_to_another_worker_does_not_skip_the_backlog(store, url, monkeypatch):
+    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", -1)
+    await store.insert([job("backlog")])
+    execute(url, "UPDATE acemq_jobs SET due_at = 1")
+    await store.insert([job("urgent", "b", priority=5)])
+    async with transaction(url) as other_worker:
+        await other_worker.exec_driver_sql("DELETE FROM acemq_jobs WHERE id = 'urgent'")
+        request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("ab"), most=1, lease=LEASE)
+        (instead,) = (await store.fetch(request)).jobs
+        await store.release([instead.job])
+    await store.insert([job("idle", "b", priority=-5)])
+    assert await work_off(store, 1) == ["backlog"]
+
+
 @pytest.mark.full
 @on_postgresql
 @pytest.mark.parametrize("horizon_age", [3_600, 0])
