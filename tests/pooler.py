@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -45,6 +46,10 @@ default_pool_size = 4
             [program, "-q", f"{folder}/pgbouncer.ini"], stderr=subprocess.DEVNULL, **run_as
         ) as pooler:
             try:
-                yield f"127.0.0.1:{port}{server.path}"
+                pooled = f"127.0.0.1:{port}{server.path}"
+                while not is_listening(pooled):
+                    assert pooler.poll() is None, "PgBouncer has ended"
+                    time.sleep(0.01)
+                yield pooled
             finally:
                 pooler.terminate()

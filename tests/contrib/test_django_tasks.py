@@ -90,3 +90,8 @@ def test_a_task_runs_in_a_child_process_that_its_time_limit_kills(postgres_url, 
     assert (labels(postgres_url), error) == (["quick"], "HandlerTimeoutError")
     assert child != worker
     assert "state=SUCCESSFUL" in output
+
+
+@pytest.mark.full
+def test_an_atomic_task_ends_with_its_result_in_one_statement_on_postgresql(postgres_url):
+    assert "counted" in shell(postgres_url, "from depot.last_statements import main; main()")

@@ -1,7 +1,6 @@
 """Engines of each driver, whose connections acemq watches through a proxy."""
 
 import asyncio
-import time
 from contextlib import asynccontextmanager, contextmanager
 
 import pytest
@@ -12,7 +11,7 @@ from acemq import DbIdempotencyStore
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.watch import inspector, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
-from tests.pooler import is_listening, pooler_of
+from tests.pooler import pooler_of
 from tests.proxy import Proxy
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -36,8 +35,6 @@ def short_ticks(monkeypatch):
 @contextmanager
 def pooler_before(direct):
     for pooled in pooler_of(direct):
-        while not is_listening(pooled):
-            time.sleep(0.01)
         yield sa.make_url(f"postgresql+psycopg_async://test@{pooled}")
 
 

@@ -9,6 +9,8 @@ from acemq import DbJobStore, with_savepoints
 ASYNC_DRIVERS = {"sqlite": "aiosqlite", "postgresql": "asyncpg", "mariadb": "asyncmy", "mysql": "asyncmy"}
 SYNC_DRIVERS = {"sqlite": "pysqlite", "postgresql": "psycopg", "mariadb": "pymysql", "mysql": "pymysql"}
 DATABASES = ("sqlite", "postgresql", "mariadb")
+UNPREPARED = {"prepare_threshold": None}
+"""What psycopg needs behind PgBouncer."""
 
 
 def new_database(request, kind):

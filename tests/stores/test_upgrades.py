@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
 from acemq._drivers.sql import upgrades
 from acemq.stores.sql.tables import claims_table
-from tests.pooler import is_listening, pooler_of
+from tests.pooler import pooler_of
 from tests.waiting import until, until_async
 
 LEASE = timedelta(minutes=1)
@@ -164,7 +164,6 @@ def pooled(postgres_url):
 @pytest.mark.full
 @pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
 async def test_it_works_behind_a_pooler(place, store, pooled):
-    await until(lambda: is_listening(pooled))
     unprepared = {
         "asyncpg": {"prepared_statement_cache_size": 0, "prepared_statement_name_func": lambda: f"s{uuid4().hex}"},
         "psycopg": {"prepare_threshold": None},

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
-from functools import cache, partial
-from typing import TypeVar
+from functools import lru_cache, partial
+from typing import Any, TypeVar
 
 import sqlalchemy as sa
 from django.db import DatabaseError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from msgspec.structs import replace
+from sqlalchemy.dialects.postgresql.base import PGDialect
 from sqlalchemy.exc import DBAPIError
 
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.dialects import ErrorKind
-from acemq._drivers.sql.notifying import UNSENT, notify_later_in_django
+from acemq._drivers.sql.notifying import notify_later_in_django
 from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.write_watches import note_write
 from acemq.contrib.django.address import VENDORS, driver_connection
@@ -31,14 +32,19 @@ from acemq.jobs.stores.sql.errors import kind_of
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of, notify_workers
 from acemq.jobs.stores.sql.results import NewStep, record_new_step
-from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_record, to_time
-from acemq.jobs.stores.sql.single_insert import SingleInsert
+from acemq.jobs.stores.sql.rows import PENDING, Values, to_microseconds, to_record, to_time
+from acemq.jobs.stores.sql.single_insert import insert_single, is_single
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import EncodedResult, FencedId, Inserted, NewJob, Signal, Succeed
 
 R = TypeVar("R")
+
+
+@lru_cache(maxsize=128)
+def _for_postgresql(statement: sa.TextClause) -> str:
+    return str(statement.compile(dialect=PGDialect(paramstyle="pyformat")))  # type: ignore[no-untyped-call]
 
 
 class DjangoJobDatabase:
@@ -62,7 +68,6 @@ class DjangoJobDatabase:
         self._tables = shared_tables(self.vendor, prefix, schema)
         self._channel = channel_of(self._tables) if listen and self.vendor == "postgresql" else None
         self._layout = TableLayout(self._tables)
-        self._single = cache(partial(SingleInsert, channel=self._channel))
 
     @property
     def is_in_transaction(self) -> bool:
@@ -76,27 +81,20 @@ class DjangoJobDatabase:
             for job in jobs:
                 if job.dedupe is None:
                     watcher.before_django_enqueue(job.task, self._database)
-        is_single = self.vendor == "postgresql" and self.clock is None and len(jobs) == 1
-        if is_single and (single := self._insert_single(jobs[0])) is not None:
-            return [single]
+        if self.vendor == "postgresql" and self.clock is None and is_single(jobs):
+            later = notify_later_in_django(self._database)
+            return [insert_single(self._query, self._found_tables(), jobs[0], None, self._channel, later)]
         may_lack_groups = not self._layout.has_groups and any(job.group is not None for job in jobs)
         # A dependency or a group may be refused here. Without a savepoint, Django would then undo the caller's work.
         with self._writing(savepoint=any(job.after for job in jobs) or may_lack_groups) as tx:
             inserted = inserting.insert_and_wake(tx, jobs)
             return [replace(each, created_at=to_time(tx.now)) if each.was_new else each for each in inserted]
 
-    def _insert_single(self, job: NewJob) -> Inserted | None:
-        """Store the job with one statement of PostgreSQL. `None`: it needs more, and nothing is stored."""
-        tables = self._found_tables()
-        later = notify_later_in_django(self._database)
-        if (statement := self._single(tables, can_wait=later is not None).of(job)) is None:
-            return None
+    def _query(self, statement: sa.TextClause, values: Values) -> Sequence[Any]:
+        """Django's own cursor needs no `atomic()` around one statement."""
         with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
-            cursor.execute(*statement)
-            stored = cursor.fetchone()
-        if later is not None and self._channel is not None and stored and stored[-1] == UNSENT:
-            later(self._channel, job.queue)
-        return Inserted(job.id, created_at=to_time(stored[0]) if stored else None)
+            cursor.execute(_for_postgresql(statement), values)
+            return cursor.fetchall()
 
     def write(self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:
         """Run a step in the open transaction, or commit it. A refusal does not undo the caller's work."""

@@ -28,8 +28,9 @@ def kind_of(dialect: str, error: BaseException) -> ErrorKind:
         return ErrorKind.LOST
     if type(error).__name__ in ("InterfaceError", "InternalClientError") and "asyncpg" in type(error).__module__:
         return ErrorKind.LOST  # its connection was closed, and these have no code
-    if dialect == "postgresql" and isinstance(error, exc.OperationalError) and error_code(error.orig) is None:
-        return ErrorKind.LOST  # psycopg could not connect, and gives the reason as text alone
+    is_operational = type(error).__name__ == "OperationalError"  # SQLAlchemy's class, or psycopg's own
+    if dialect == "postgresql" and is_operational and error_code(getattr(error, "orig", error)) is None:
+        return ErrorKind.LOST  # psycopg could not connect or has lost its connection, and gives only a text
     return DIALECTS[dialect].error_kind(error)
 
 

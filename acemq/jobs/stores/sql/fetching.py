@@ -3,7 +3,7 @@
 Workers fetch from sub-queues: the jobs of one queue, task, node and priority. One that is paused, at its cap, held by a
 circuit breaker or unknown to the worker costs nothing, and hides no other.
 
-On PostgreSQL with asyncpg, the store first tries the faster fetch of `postgresql.py`.
+On PostgreSQL with an async engine, the store first tries the faster fetch of `postgresql.py`.
 """
 
 from __future__ import annotations

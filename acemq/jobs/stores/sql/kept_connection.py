@@ -1,4 +1,4 @@
-"""Runs single statements on asyncpg's own connection, because a transaction of SQLAlchemy takes three round trips."""
+"""Runs single statements on the driver's own connection, as a transaction of SQLAlchemy takes three round trips."""
 
 from __future__ import annotations
 
@@ -6,13 +6,16 @@ import asyncio
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from importlib import import_module
+from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._drivers.sql.driver_connection import is_ended_by_server, session_id, terminate
 from acemq._drivers.sql.engines import connecting
 from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
 from acemq.jobs.stores.sql.frozen import LIMITS
+from acemq.jobs.stores.sql.rows import Row
 
 _PLANNING = ("enable_seqscan = off", "enable_bitmapscan = off", "plan_cache_mode = force_generic_plan", "jit = off")
 """Makes plans independent of statistics. One that was made for an empty table would read all of it after a burst."""
@@ -23,26 +26,34 @@ _RESET = "; ".join(f"RESET {each.split()[0]}" for each in _OF_SESSION)
 _FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", *_PLANNING, *LIMITS))
 
 
-class KeptAsyncpgConnection:
+class KeptDriverConnection:
     """A connection of the pool that stays open between calls. No other user of the pool ever gets its settings."""
 
     def __init__(self, database: JobDatabase, *, keeps: bool) -> None:
         """`keeps`: false if the pool cannot spare a connection. Each call then borrows one."""
         self._database, self._keeps = database, keeps
+        self._is_psycopg = database.engine.dialect.driver == "psycopg"
         self._lock = asyncio.Lock()
         self._connection: AsyncConnection | None = None
         self._driver: Any = None
         database.give_backs.append(self._give_back)
 
-    def fetch(self, statement: str, *values: Any) -> Awaitable[list[Any]]:
+    def fetch(self, statement: str, *values: Any) -> Awaitable[list[Row]]:
         """Return the rows of a statement, once it is committed."""
         return self._database.to_end(self._fetch(statement, values))
 
     async def close(self) -> None:
-        """Call it after the database has ended the calls under way. A later call connects again."""
-        await self._drop()
+        """Call it while no statement runs. A later call connects again."""
+        connection, driver = self._connection, self._driver
+        self._connection = self._driver = None
+        if driver is not None:
+            terminate(driver)
+        if connection is not None:
+            with suppress(Exception):
+                await connection.invalidate()
+                await connection.close()
 
-    async def _fetch(self, statement: str, values: Sequence[Any]) -> Any:
+    async def _fetch(self, statement: str, values: Sequence[Any]) -> list[Row]:
         async with asyncio.timeout(CALL_SECONDS):
             async with self._lock:
                 if self._driver is not None:
@@ -50,65 +61,62 @@ class KeptAsyncpgConnection:
             # A call that has the turn may need the lock, to take the connection back.
             return await self._database.in_turn(partial(self._run_locked, statement, values))
 
-    async def _run_locked(self, statement: str, values: Sequence[Any]) -> Any:
+    async def _run_locked(self, statement: str, values: Sequence[Any]) -> list[Row]:
         async with self._lock:
             return await self._run(statement, values)
 
-    async def _run(self, statement: str, values: Sequence[Any]) -> Any:
+    async def _run(self, statement: str, values: Sequence[Any]) -> list[Row]:
         try:
-            while self._driver is None or self._driver.is_closed():
+            while self._driver is None or is_ended_by_server(self._driver):
                 await self._connect()
             if self._keeps:
-                return await self._driver.fetch(statement, *values)
-            return await self._fetch_and_return(statement, values)
+                return await self._query(statement, values)
+            await self._execute(_FOR_TRANSACTION)
+            rows = await self._query(statement, values)
         except BaseException:
-            await self._drop()
+            await self.close()
             raise
-
-    async def _fetch_and_return(self, statement: str, values: Sequence[Any]) -> Any:
-        connection = self._connection
-        driver = self._driver
-        assert connection is not None
-        await driver.execute(_FOR_TRANSACTION)
-        rows = await driver.fetch(statement, *values)
-        await driver.execute("COMMIT")
-        self._connection = self._driver = None
-        await connection.close()
+        await self._return_after("COMMIT")
         return rows
 
     async def _give_back(self) -> bool:
         async with self._lock:
-            if (connection := self._connection) is None:
-                return False
-            try:
-                await self._driver.execute(_RESET)
-            except BaseException:
-                await self._drop()
-                raise
-            self._connection = self._driver = None
-            await connection.close()
-            return True
+            if has_one := self._connection is not None:
+                await self._return_after(_RESET)
+            return has_one
+
+    async def _return_after(self, commands: str) -> None:
+        try:
+            await self._execute(commands)
+        except BaseException:
+            await self.close()
+            raise
+        connection, self._connection, self._driver = self._connection, None, None
+        assert connection is not None
+        await connection.close()
 
     async def _connect(self) -> None:
-        await self._drop()
+        await self.close()
         assert isinstance(self._database.engine, AsyncEngine)
         with connecting():
             self._connection = await self._database.engine.connect()
-        driver: Any = (await self._connection.get_raw_connection()).driver_connection
-        self._driver = driver
-        if self._keeps and not driver.is_closed():
+        self._driver = (await self._connection.get_raw_connection()).driver_connection
+        if self._is_psycopg:  # SQLAlchemy undoes this when the connection returns to the pool.
+            await self._connection.execution_options(isolation_level="AUTOCOMMIT")
+        if self._keeps and not is_ended_by_server(self._driver):
             # A pooler such as PgBouncer reports a process id of its own, and shares the session with other clients.
-            self._keeps = await driver.fetchval("SELECT pg_backend_pid()") == driver.get_server_pid()
+            (session,) = await self._query("SELECT pg_backend_pid() AS id", ())
+            self._keeps = session["id"] == session_id(self._driver)
             if self._keeps:
-                await driver.execute(_FOR_SESSION)
+                await self._execute(_FOR_SESSION)
 
-    async def _drop(self) -> None:
-        connection = self._connection
-        driver = self._driver
-        self._connection = self._driver = None
-        if driver is not None:
-            driver.terminate()
-        if connection is not None:
-            with suppress(Exception):
-                await connection.invalidate()
-                await connection.close()
+    async def _execute(self, commands: str) -> None:
+        await (self._driver.execute(commands, prepare=False) if self._is_psycopg else self._driver.execute(commands))
+
+    async def _query(self, statement: str, values: Sequence[Any]) -> list[Row]:
+        if not self._is_psycopg:
+            return cast("list[Row]", await self._driver.fetch(statement, *values))
+        psycopg = import_module("psycopg")
+        cursor = psycopg.AsyncRawCursor(self._driver, row_factory=psycopg.rows.dict_row)
+        await cursor.execute(statement, [list(each) if type(each) is tuple else each for each in values])  # arrays
+        return cast("list[Row]", await cursor.fetchall())

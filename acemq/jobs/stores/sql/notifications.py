@@ -36,7 +36,7 @@ def channel_of(tables: JobTables) -> str:
 
 def notify_workers(tx: JobTransaction, channel: str, later: NotifyLater | None) -> None:
     """Wake the workers of all processes, at the commit or just after it."""
-    for queue in tx.wakes:
+    for queue in tx.wakes - tx.notified:
         answer = tx.connection.scalar(_NOTIFY[later is not None], {"channel": channel, "queue": queue})
         if later is not None and answer == UNSENT:
             later(channel, queue)

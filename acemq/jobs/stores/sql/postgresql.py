@@ -1,4 +1,4 @@
-"""The frequent steps on PostgreSQL with asyncpg, each in one round trip."""
+"""The frequent steps on PostgreSQL with an async engine, each in one round trip."""
 
 from __future__ import annotations
 
@@ -18,31 +18,16 @@ from acemq._drivers.sql.errors import error_code
 from acemq._drivers.sql.looks import find_writers
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.stores.signals import PREFIX, accept, is_progress, prefixes_to_read
+from acemq.jobs.stores.sql import postgresql_statements as sql
 from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
 from acemq.jobs.stores.sql.fetching import in_order, rotated
 from acemq.jobs.stores.sql.followups import RETRY_MICROSECONDS
 from acemq.jobs.stores.sql.groups import turn_of
-from acemq.jobs.stores.sql.kept_connection import KeptAsyncpgConnection
+from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
-from acemq.jobs.stores.sql.postgresql_statements import (
-    FETCH,
-    FETCH_IN_TURNS,
-    FOR_GROUPED_JOBS,
-    INSERT,
-    PASS_ON,
-    RECORD_STEPS,
-    START,
-    STEPS,
-    SUCCEED,
-    SUCCEED_AND_PASS_ON,
-    WAIT,
-    WAKE,
-    WITH_GROUPS,
-    WITHOUT_GROUPS,
-)
 from acemq.jobs.stores.sql.results import NewStep, to_encoded
 from acemq.jobs.stores.sql.rows import (
     Row,
@@ -86,15 +71,14 @@ class FastSteps:
     def __init__(
         self, database: JobDatabase, layout: TableLayout, turns: Turns, notifications: Notifications, *, is_own: bool
     ) -> None:
-        self._quote = database.sync_engine.dialect.identifier_preparer.format_table
         self._layout, self._turns = layout, turns
         self._shared: set[tuple[str, ...]] = set()
         """The queues of the requests whose last fetch has found groups."""
         pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
         keeps = is_own or pool_size >= _MIN_POOL
-        self._inserting = KeptAsyncpgConnection(database, keeps=is_own)
-        self._fetching = KeptAsyncpgConnection(database, keeps=keeps)
-        self._settling = KeptAsyncpgConnection(database, keeps=keeps)
+        self._inserting = KeptDriverConnection(database, keeps=is_own)
+        self._fetching = KeptDriverConnection(database, keeps=keeps)
+        self._settling = KeptDriverConnection(database, keeps=keeps)
         # On a program's engine, only the worker's connections are kept, and a settlement may wait for a lock.
         self._recording = self._inserting if is_own else self._fetching
         self._channel = notifications.channel
@@ -108,25 +92,20 @@ class FastSteps:
 
     def name_tables(self) -> None:
         """Write the statements. The store calls it when it opens, and knows the schema of its tables."""
-        tables = self._layout.known().variant(None, has_groups=True)
-        names = {
-            name: self._quote(table)
-            for name, table in vars(tables).items()
-            if any(table is each for each in tables.all)
-        }
+        names = sql.table_names(self._layout.known().variant(None, has_groups=True))
 
-        def fill(text: str, parts: Mapping[str, str] = WITH_GROUPS) -> str:
+        def fill(text: str, parts: Mapping[str, str] = sql.WITH_GROUPS) -> str:
             return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
 
-        self._insert, self._fetch = ({False: fill(text, WITHOUT_GROUPS), True: fill(text)} for text in (INSERT, FETCH))
+        self._insert = {False: fill(sql.INSERT, sql.WITHOUT_GROUPS), True: fill(sql.INSERT)}
+        self._fetch = {False: fill(sql.FETCH, sql.WITHOUT_GROUPS), True: fill(sql.FETCH)}
         """The key of these statements says whether the tables have groups."""
-        self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
-        self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
-        self._succeed_and_pass_on = fill(SUCCEED_AND_PASS_ON)
-        self._pass_on = fill(PASS_ON)
+        self._insert_grouped = fill(sql.INSERT, sql.FOR_GROUPED_JOBS)
+        self._fetch_in_turns, self._start, self._succeed = map(fill, (sql.FETCH_IN_TURNS, sql.START, sql.SUCCEED))
+        self._succeed_and_pass_on, self._pass_on = map(fill, (sql.SUCCEED_AND_PASS_ON, sql.PASS_ON))
+        self._record_steps, self._steps = map(fill, (sql.RECORD_STEPS, sql.STEPS))
+        self._wait, self._wake = map(fill, (sql.WAIT, sql.WAKE))
         self._find_writers = find_writers(names["jobs"])
-        self._record_steps = fill(RECORD_STEPS)
-        self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
 
     async def close(self) -> None:
         for each in (self._inserting, self._fetching, self._settling):
@@ -134,24 +113,15 @@ class FastSteps:
 
     async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
         shared = {job.queue for job in jobs if GROUP_HEADER in job.headers}
-        if not self._layout.has_groups and (
-            shared or not self._layout.is_known
-        ):  # the general step looks for an upgrade
-            return None
+        if not self._layout.has_groups and (shared or not self._layout.is_known):
+            return None  # the general step looks for an upgrade
         kinds: list[Values] = []
         end = 0
         for _, alike in groupby(jobs, _kind_of_grouped if shared else _kind_of):
             begin, end = end, end + len(list(alike))
-            if jobs[begin].dedupe is not None or jobs[begin].lock is not None or jobs[begin].after:
+            if (job := jobs[begin]).dedupe is not None or job.lock is not None or job.after:
                 return None
-            kinds.append(
-                {
-                    "first": begin + 1,
-                    "last": end,
-                    "is_shared": jobs[begin].queue in shared,
-                    **_common_values(jobs[begin]),
-                }
-            )
+            kinds.append({"first": begin + 1, "last": end, "is_shared": job.queue in shared, **_common_values(job)})
         ids = [job.id for job in jobs]
         payloads = [job.payload for job in jobs]
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
@@ -175,8 +145,8 @@ class FastSteps:
         floor = self._floors.of(request)
         if not (bookmarks or floor) and self._floors.needs_writers:
             with self._floors.writers.noting_denial():
-                ((at, writers),) = await self._fetching.fetch(self._find_writers)
-                self._floors.writers.note(0, at, writers)
+                (found,) = await self._fetching.fetch(self._find_writers)
+                self._floors.writers.note(0, *found.values())
         values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
         rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values, has_passed_on)
         if (first := rows[0])["has_turns"]:
@@ -210,9 +180,9 @@ class FastSteps:
 
     async def _pass_on_locks(self, now: int | None) -> bool:
         """Return whether no follow-up is left for the general fetch."""
-        ((is_done, queues, _),) = await self._fetching.fetch(self._pass_on, now, self._channel)
-        self._changes.notify(queues)
-        return bool(is_done)
+        (row,) = await self._fetching.fetch(self._pass_on, now, self._channel)
+        self._changes.notify(row["queues"])
+        return bool(row["is_done"])
 
     async def _fetch_turns(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
         turns = self._turns
@@ -242,8 +212,8 @@ class FastSteps:
             for each in starts
         ]
         rows.sort(key=itemgetter(0))
-        ((started,),) = await self._fetching.fetch(self._start, now, *map(_array, _columns(rows, 6)))
-        return [True] * started if started == len(starts) else None
+        (started,) = await self._fetching.fetch(self._start, now, *map(_array, _columns(rows, 6)))
+        return [True] * len(starts) if started["count"] == len(starts) else None
 
     async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
         """`None` for each outcome that is left to the general step."""
@@ -256,19 +226,16 @@ class FastSteps:
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
         values = (now, _array(ids), _array(fences), self._stripe, len(ids))
+        call = (self._succeed_and_pass_on, *values, self._channel) if self.expects_locks else (self._succeed, *values)
         try:
-            if self.expects_locks:
-                rows = await self._settling.fetch(self._succeed_and_pass_on, *values, self._channel)
-            else:
-                rows = await self._settling.fetch(self._succeed, *values)
+            (row,) = await self._settling.fetch(*call)
         except Exception as error:
             if error_code(error) != _DUPLICATE_KEY:
                 raise
             return [None] * len(outcomes)  # one of them was stored twice, and is in the archive already
-        numbers, has_more, *_ = rows[0]
-        self.expects_locks |= has_more
-        written: list[bool | None] = [None if has_more else False] * len(outcomes)
-        for number in numbers:
+        self.expects_locks |= row["has_more"]
+        written: list[bool | None] = [None if row["has_more"] else False] * len(outcomes)
+        for number in row["numbers"]:
             written[places[number - 1]] = True
         return written
 
@@ -278,7 +245,7 @@ class FastSteps:
             (job.id, job.fence, name, result.payload, result.content_type, is_progress(name))
             for job, name, result in steps
         ]
-        recorded = {number for (number,) in await self._recording.fetch(self._record_steps, *_columns(rows, 6))}
+        recorded = {row["number"] for row in await self._recording.fetch(self._record_steps, *_columns(rows, 6))}
         return [place + 1 in recorded for place in range(len(steps))]
 
     async def steps(self, ids: Sequence[str]) -> Sequence[Row]:
@@ -350,7 +317,7 @@ def _permit(permit: StartPermit | None) -> tuple[str | int | None, ...]:
 
 
 def _array(values: Sequence[str | int | None]) -> str:
-    """Return the literal of an array of numbers or ids. asyncpg would test the class of each element, which is slow."""
+    """Return the literal of an array of numbers or ids. Drivers test the class of each element, which is slow."""
     return f"{{{msgspec.json.encode(values).decode()[1:-1]}}}"
 
 
@@ -359,6 +326,4 @@ def _columns(rows: Sequence[tuple[Any, ...]], count: int) -> list[Sequence[Any]]
 
 
 def can_use(engine: AsyncEngine | sa.Engine) -> bool:
-    return (
-        isinstance(engine, AsyncEngine) and engine.dialect.name == "postgresql" and engine.dialect.driver == "asyncpg"
-    )
+    return isinstance(engine, AsyncEngine) and engine.name == "postgresql" and engine.driver in ("asyncpg", "psycopg")

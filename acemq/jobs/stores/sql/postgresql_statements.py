@@ -8,14 +8,25 @@ stay in the partial indexes while any transaction keeps an old snapshot.
 
 from __future__ import annotations
 
+from sqlalchemy.dialects.postgresql.base import PGDialect
+
+from acemq._drivers.sql.dialects import POSTGRESQL
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
 from acemq.jobs.stores.sql.groups import TURNS
 from acemq.jobs.stores.sql.rows import LOCKED
-from acemq.jobs.stores.sql.tables import KEPT
+from acemq.jobs.stores.sql.tables import KEPT, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT
 
-_NOW = "(SELECT coalesce($1::bigint, CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)))"
+
+def table_names(tables: JobTables) -> dict[str, str]:
+    quote = PGDialect(paramstyle="named").identifier_preparer.format_table  # type: ignore[no-untyped-call]
+    return {name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)}
+
+
+_NOW = f"(SELECT coalesce($1::bigint, {POSTGRESQL.statement_now}))"
+NAMED_NOW = f"coalesce(:given_now, {POSTGRESQL.statement_now})"
+"""The statements in a caller's transaction go through SQLAlchemy or Django, and name their parameters."""
 
 INSERT = f"""
 WITH kind AS MATERIALIZED (
@@ -227,6 +238,10 @@ SELECT count(*) FROM started"""
 """It starts nothing if it would have to wait for a dedupe key. `leases.start` then decides which jobs start."""
 
 
+_ADD_TO_SERIES = """ON CONFLICT (minute, queue, task, outcome, stripe) DO UPDATE SET n = s.n + excluded.n,
+    total_us = s.total_us + excluded.total_us, max_us = greatest(s.max_us, excluded.max_us)"""
+
+
 def _archiving(condition: str) -> str:
     """Return the beginning of a statement that archives the successful runs whose jobs meet the condition."""
     return f"""
@@ -240,16 +255,15 @@ counted AS (
   INSERT INTO {{series}} AS s (minute, queue, task, outcome, stripe, n, total_us, max_us)
   SELECT {_NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
   FROM gone GROUP BY queue, task ORDER BY queue, task
-  ON CONFLICT (minute, queue, task, outcome, stripe) DO UPDATE SET n = s.n + excluded.n,
-    total_us = s.total_us + excluded.total_us, max_us = greatest(s.max_us, excluded.max_us) RETURNING 1),
+  {_ADD_TO_SERIES} RETURNING 1),
 archived AS (
   INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
   SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)"""
 
 
 _ARCHIVED = """
-SELECT ARRAY(SELECT number FROM gone), (SELECT count(*) FROM gone) < $5 AND (SELECT count(*) FROM gone) < (
-  SELECT count(*) FROM {jobs} WHERE id = ANY ($2::text::text[]))"""
+SELECT ARRAY(SELECT number FROM gone) AS numbers, (SELECT count(*) FROM gone) < $5 AND (SELECT count(*) FROM gone) < (
+  SELECT count(*) FROM {jobs} WHERE id = ANY ($2::text::text[])) AS has_more"""
 
 SUCCEED = _archiving("j.lock_key IS NULL AND j.awaited IS NULL") + _ARCHIVED
 """Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
@@ -289,6 +303,26 @@ does if the next job is being changed or waits for a dependency.
 
 `seen` reads `freed` and `counted` so that they run first: to wait for their rows with that of a lock could deadlock."""
 
+FINISH = f"""
+WITH gone AS (
+  DELETE FROM {{jobs}} WHERE id = :job AND fence = :run AND state + 0 = 2 AND dedupe_until IS NULL AND awaited IS NULL
+  RETURNING *, {NAMED_NOW} AS now, greatest(0, {NAMED_NOW} - started_at) AS duration),
+archived AS (
+  INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
+  SELECT {", ".join(KEPT)}, now, duration, 'succeeded' FROM gone ON CONFLICT DO NOTHING),
+kept AS (
+  INSERT INTO {{results}} (job_id, task, payload, content_type, expires_at)
+  SELECT id, task, :result, :result_type, now + :keep FROM gone WHERE CAST(:keep AS bigint) IS NOT NULL
+  ON CONFLICT DO NOTHING),
+counted AS (
+  INSERT INTO {{series}} AS s (minute, queue, task, outcome, stripe, n, total_us, max_us)
+  SELECT now / 60000000, queue, task, 'succeeded', :stripe, 1, duration, duration FROM gone {_ADD_TO_SERIES}),
+put_off AS (
+  INSERT INTO {{followups}} (at, nonce, kind, name)
+  SELECT now, :nonce, 'lock', lock_key FROM gone WHERE lock_key IS NOT NULL)
+SELECT lock_key FROM gone"""
+"""Archives one run with its result, and leaves its lock to a follow-up. It skips a job with a key or dependants."""
+
 PASS_ON = f"""
 WITH noted AS MATERIALIZED (
   SELECT ctid, kind, name FROM {{followups}} ORDER BY at, nonce LIMIT {ROWS_PER_STATEMENT} FOR UPDATE SKIP LOCKED),
@@ -324,8 +358,8 @@ handled AS (
     SELECT lock_key FROM created UNION ALL SELECT lock_key FROM written UNION ALL SELECT lock_key FROM unused
     UNION ALL SELECT lock_key FROM seen WHERE version IS NULL AND next IS NULL)))
   RETURNING 1)
-SELECT count(*) < {ROWS_PER_STATEMENT} AND count(*) = (SELECT count(*) FROM noted),
-  ARRAY(SELECT DISTINCT queue::text FROM heads),
+SELECT count(*) < {ROWS_PER_STATEMENT} AND count(*) = (SELECT count(*) FROM noted) AS is_done,
+  ARRAY(SELECT DISTINCT queue::text FROM heads) AS queues,
   (SELECT count(pg_notify($2, queue)::text) FROM heads WHERE $2::text IS NOT NULL)
 FROM handled"""
 """Handles the stored follow-ups of locks. Returns whether it has left none, and the queues of the new heads.

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import secrets
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache, partial
+from typing import Any
 
-from sqlalchemy.dialects.postgresql.base import PGDialect
+import sqlalchemy as sa
 
-from acemq._drivers.sql.dialects import POSTGRESQL
-from acemq._drivers.sql.notifying import notifying
-from acemq.jobs.stores.sql.postgresql_statements import TURN_IN_QUEUE
-from acemq.jobs.stores.sql.rows import DELAYED, Values, new_row
+from acemq._drivers.sql.compiled import execute_compiled
+from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_on, notifying
+from acemq.jobs.stores.sql.inserting import insert_and_wake
+from acemq.jobs.stores.sql.postgresql_statements import NAMED_NOW, TURN_IN_QUEUE, table_names
+from acemq.jobs.stores.sql.rows import DELAYED, Values, new_row, to_time
 from acemq.jobs.stores.sql.tables import JobTables
-from acemq.jobs.values import NewJob
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import Inserted, NewJob
 
 _BY_SERVER = {
     "created_at": "now",
@@ -21,43 +26,58 @@ _BY_SERVER = {
 """Columns that depend on the clock of the database."""
 
 # The casts are for parameters that the server binds: it must find one type for each.
-_STATEMENT = """
+_STATEMENT = f"""
 WITH new_subqueue AS (
-  INSERT INTO {subqueues} (queue, task, node, rank_key, nonce)
-  SELECT %(queue)s::text, %(task)s::text, %(node)s::text, %(rank_key)s, %(nonce)s WHERE NOT EXISTS (
-    SELECT FROM {subqueues}
-    WHERE queue = %(queue)s AND task = %(task)s AND node = %(node)s AND rank_key = %(rank_key)s AND nonce >= 0))
-INSERT INTO {jobs} ({columns}) SELECT {values}
-FROM (SELECT now, greatest(now + %(delay)s::bigint, %(run_at)s::bigint) AS due FROM (SELECT {now} AS now) clock) times
-RETURNING created_at{notify}"""
+  INSERT INTO {{subqueue_rows}} (queue, task, node, rank_key, nonce)
+  SELECT CAST(:queue AS text), CAST(:task AS text), CAST(:node AS text), CAST(:rank_key AS smallint), :nonce
+  WHERE NOT EXISTS (SELECT FROM {{subqueue_rows}}
+    WHERE queue = :queue AND task = :task AND node = :node AND rank_key = :rank_key AND nonce >= 0))
+INSERT INTO {{jobs}} ({{columns}}) SELECT {{values}}
+FROM (SELECT now, greatest(now + :delay, :run_at) AS due FROM (SELECT {NAMED_NOW} AS now) clock) times
+RETURNING created_at, {{notify}}"""
 
 
-class SingleInsert:
-    """Makes the statement, with parameters in the style `%(name)s`."""
+def insert_for_caller(tx: JobTransaction, jobs: Sequence[NewJob], channel: str | None) -> list[Inserted]:
+    """Store any jobs on any database. `channel`: where workers listen."""
+    if tx.dialect != "postgresql" or not is_single(jobs):
+        return insert_and_wake(tx, jobs)
+    tx.wakes.add(jobs[0].queue)
+    tx.notified.add(jobs[0].queue)
+    run = partial(execute_compiled, tx.connection)
+    return [insert_single(run, tx.tables, jobs[0], tx.given_now, channel, notify_later_on(tx.connection))]
 
-    def __init__(self, tables: JobTables, channel: str | None, *, can_wait: bool) -> None:
-        """`channel`: where workers listen. `can_wait`: whether the caller notifies them if the row ends in `UNSENT`."""
-        quote = PGDialect().identifier_preparer.format_table  # type: ignore[no-untyped-call]
-        self._parts = {
-            "jobs": quote(tables.jobs),
-            "subqueues": quote(tables.subqueue_rows),
-            "now": POSTGRESQL.statement_now,
-            "notify": ", " + notifying(f"'{channel}'", "queue", can_wait=can_wait) if channel else "",
-        }
-        self._by_server = dict(_BY_SERVER)
-        if tables.has_groups:
-            self._by_server["turn"] = TURN_IN_QUEUE.format(jobs=quote(tables.jobs), queue="%(queue)s")
-        self._texts: dict[tuple[str, ...], str] = {}
 
-    def of(self, job: NewJob) -> tuple[str, Values] | None:
-        """Return the statement and its values. `None`: the job has a group, or needs rows in other tables."""
-        if job.dedupe is not None or job.lock is not None or job.after or job.tags or job.group is not None:
-            return None
-        row = new_row(job, 0)
-        due = {"delay": row["due_at"], "run_at": 0} if job.run_at is None else {"delay": 0, "run_at": row["due_at"]}
-        values = {name: value for name, value in row.items() if value is not None and name not in _BY_SERVER}
-        if (text := self._texts.get(names := tuple(values))) is None:
-            columns = {name: f"%({name})s" for name in names} | self._by_server
-            text = _STATEMENT.format(columns=", ".join(columns), values=", ".join(columns.values()), **self._parts)
-            self._texts[names] = text
-        return text, {**values, **due, "nonce": secrets.randbits(63)}
+def is_single(jobs: Sequence[NewJob]) -> bool:
+    """Whether it is one job, which has no group and needs no rows in other tables."""
+    is_plain = (job.dedupe is None and job.lock is None and job.group is None for job in jobs)
+    return len(jobs) == 1 and all(is_plain) and not (jobs[0].after or jobs[0].tags)
+
+
+def insert_single(
+    run: Callable[[sa.TextClause, Values], Iterable[Any]],
+    tables: JobTables,
+    job: NewJob,
+    now: int | None,
+    channel: str | None,
+    later: NotifyLater | None,
+) -> Inserted:
+    """Store the job and notify the workers. `run` returns the rows of a statement."""
+    row = new_row(job, 0)
+    due = {"delay": row["due_at"], "run_at": 0} if job.run_at is None else {"delay": 0, "run_at": row["due_at"]}
+    values = {name: value for name, value in row.items() if value is not None and name not in _BY_SERVER}
+    statement = _statement(tables, tuple(values), channel, can_wait=later is not None)
+    ((created_at, answer),) = run(statement, {**values, **due, "given_now": now, "nonce": secrets.randbits(63)})
+    if later and channel and answer == UNSENT:
+        later(channel, job.queue)
+    return Inserted(job.id, created_at=to_time(created_at))
+
+
+@lru_cache(maxsize=128)
+def _statement(tables: JobTables, given: tuple[str, ...], channel: str | None, *, can_wait: bool) -> sa.TextClause:
+    names = table_names(tables)
+    columns = {name: f":{name}" for name in given} | _BY_SERVER
+    if tables.has_groups:
+        columns["turn"] = TURN_IN_QUEUE.format(**names, queue=":queue")
+    notify = notifying(f"'{channel}'", "queue", can_wait=can_wait) if channel else "NULL"
+    parts = {"columns": ", ".join(columns), "values": ", ".join(columns.values()), "notify": notify}
+    return sa.text(_STATEMENT.format(**names, **parts))

@@ -59,6 +59,7 @@ from acemq.jobs.stores.sql.results import (
     record_steps,
     steps_of_each,
 )
+from acemq.jobs.stores.sql.single_insert import insert_for_caller
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -175,6 +176,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._read_steps = SharedCalls(self._read_steps_now, MAX_SHARED_STEPS)
         self._read_attempts = SharedCalls(self._read_attempts_now, MAX_SHARED_STEPS)
         self._notifications = self._runner.notifications
+        self._insert_for_caller = partial(insert_for_caller, channel=self._notifications.channel)
 
     # Setup
 
@@ -241,11 +243,11 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
         """Store jobs that exist once the caller's transaction is committed."""
         check_new_jobs(jobs, self.capabilities.max_payload)
-        return await self._runner.join(within, partial(inserting.insert_and_wake, jobs=jobs))
+        return await self._runner.join(within, partial(self._insert_for_caller, jobs=jobs))
 
     def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
-        return self._runner.join_sync(within, partial(inserting.insert_and_wake, jobs=jobs))
+        return self._runner.join_sync(within, partial(self._insert_for_caller, jobs=jobs))
 
     # Running
 

@@ -39,6 +39,8 @@ class JobTransaction:
         self.dialect = connection.dialect.name
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
+        self.notified: set[str] = set()
+        """Those of them for which a statement has notified the other processes."""
         self.deaths: list[Death] = []
         """The deaths to announce after the commit."""
         self.late_signals: set[str] = set()

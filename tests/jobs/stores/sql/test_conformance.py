@@ -6,11 +6,13 @@ from contextlib import ExitStack
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from acemq import DbJobStore
 from acemq.testing.conformance import Impossible, JobStoreConformance, TcpFaults
-from tests.jobs.databases import async_engine, changed, execute, sync_engine
+from tests.jobs.databases import UNPREPARED, async_engine, changed, execute, sync_engine
+from tests.pooler import pooler_of
 from tests.services import MariaDB
 
 
@@ -140,6 +142,31 @@ class TestPsycopg(TestPostgresql):
 
     def store(self, url, **options):
         return DbJobStore(changed(url, drivername="postgresql+psycopg"), **options)
+
+
+@pytest.fixture(scope="module")
+def on_pgbouncer(on_postgresql):
+    for pooled in pooler_of(on_postgresql):
+        yield f"postgresql://test@{pooled}"
+
+
+@pytest.mark.full
+class TestPgBouncer(OnServer):
+    label = "jobs on PostgreSQL, psycopg through PgBouncer"
+
+    @pytest.fixture(autouse=True)
+    def database(self, postgresql, on_postgresql, on_pgbouncer):
+        self.use(postgresql, on_postgresql)
+        self.url = on_pgbouncer
+
+    def store(self, url, **options):
+        return DbJobStore(url, listen=False, **options)
+
+    def engine(self):
+        return create_async_engine(changed(self.url, drivername="postgresql+psycopg"), connect_args=UNPREPARED)
+
+    def sync_engine(self):
+        return sync_engine(self.url, connect_args=UNPREPARED)
 
 
 @pytest.mark.full

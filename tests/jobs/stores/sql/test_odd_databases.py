@@ -10,8 +10,6 @@ import pytest
 from acemq import ConfigurationError, DbJobStore, FatalError, MissingExtraError, StoreUnavailableError
 from acemq.jobs import Jobs
 from tests.jobs.databases import execute, new_database
-from tests.pooler import is_listening
-from tests.waiting import until
 
 LIMIT = timedelta(seconds=60)
 
@@ -74,7 +72,6 @@ async def test_the_smallest_accepted_packet_holds_the_largest_jobs(start_mariadb
 
 @pytest.mark.full
 async def test_three_programs_share_the_connections_of_a_pooler(pooled):
-    await until(lambda: is_listening(pooled))
     texts = [str(number) for number in range(20)]
     stores = {
         name: DbJobStore(f"{scheme}://test@{pooled}", listen=False, create_schema=True)

@@ -232,3 +232,17 @@ async def test_the_end_of_a_run_causes_a_fetch_only_if_a_job_may_be_held_back(cl
     await bench.store.cap("q", None, 2, OPERATOR)
     for _ in range(2):
         assert await end_wakes(await bench.run_one())
+
+
+@pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
+@pytest.mark.parametrize(
+    ("driver", "listen"), [("postgresql+asyncpg", True), ("postgresql+psycopg", True), ("postgresql", False)]
+)
+async def test_a_plain_job_is_stored_fetched_started_and_ended_in_one_round_trip_each(counted, opened, driver, listen):
+    url, trips = counted
+    bench = await opened(changed(url, drivername=driver), listen=listen)
+    for _ in range(8):  # psycopg prepares a statement at its sixth use.
+        before = len(trips)
+        await bench.store.insert([bench.job()])
+        await bench.succeed(await bench.run_one())
+    assert len(trips) - before == 4

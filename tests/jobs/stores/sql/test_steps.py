@@ -13,12 +13,12 @@ from tests.jobs.databases import async_engine, changed, execute, new_database
 from tests.waiting import until, until_async
 
 LEASE = timedelta(minutes=10)
-on_postgresql = pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+on_postgresql = pytest.mark.parametrize("url", ["postgresql", "postgresql+psycopg"], indirect=True)
 
 
 @pytest.fixture(params=["postgresql", "mariadb"])
 def url(request):
-    return new_database(request, request.param)
+    return changed(new_database(request, request.param.partition("+")[0]), drivername=request.param)
 
 
 @pytest.fixture
@@ -125,20 +125,6 @@ async def test_burst_into_empty_tables_beside_an_old_snapshot_is_not_read_again_
     assert counted("seq_tup_read") + counted("idx_tup_read", "indexes") < 20 * 2_000
 
 
-@on_postgresql
-@pytest.mark.parametrize("size", [1, 3])
-async def test_pool_of_the_application_never_gets_the_settings_of_the_store(url, size):
-    engine = async_engine(url, pool_size=size, max_overflow=0)
-    store = DbJobStore(engine, create_schema=True)
-    await store.insert([job(1)])
-    assert await work_off(store, 1) == ["1"]
-    await store.close()
-    for connection in [await engine.connect() for _ in range(size)]:
-        assert await connection.scalar(sa.text("SHOW enable_seqscan")) == "on"
-        await connection.close()
-    await engine.dispose()
-
-
 @pytest.mark.full
 @on_postgresql
 async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_find_a_late_one(
@@ -200,7 +186,7 @@ async def test_late_commit_does_not_wait_for_the_end_of_a_long_floor(store, url,
 
 
 @pytest.mark.full
-@on_postgresql
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 async def test_first_try_of_an_insert_that_arrives_after_the_end_stores_nothing(store, url, monkeypatch):
     sent, fetch = [], asyncpg.Connection.fetch
 

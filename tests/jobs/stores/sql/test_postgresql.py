@@ -1,0 +1,157 @@
+"""The single statements on PostgreSQL, with each driver: their number, their notifications, and the caller's pool."""
+
+import asyncio
+from contextlib import AsyncExitStack, contextmanager
+
+import asyncpg
+import psycopg
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+
+from acemq.jobs.stores.sql.notifications import channel_of
+from acemq.jobs.stores.sql.tables import shared_tables
+from acemq.jobs.values import EncodedResult, KeptResult, Succeed
+from acemq.testing.conformance.jobs.bench import HOUR, SECOND
+from tests.jobs.databases import UNPREPARED, changed, execute, sync_engine
+from tests.waiting import LIMIT, until
+
+SETTINGS = """SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings
+WHERE name IN ('enable_seqscan', 'enable_bitmapscan', 'plan_cache_mode', 'idle_in_transaction_session_timeout')"""
+OTHERS = "FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
+
+
+@pytest.fixture(params=["asyncpg", "psycopg"])
+def url(request, postgres_url):
+    return changed(postgres_url, drivername=f"postgresql+{request.param}")
+
+
+@pytest.fixture
+async def engine(url):
+    yield (engine := create_async_engine(url))
+    await engine.dispose()
+
+
+@contextmanager
+def statements_of(engine):
+    sent = []
+
+    def note(connection, cursor, statement, *rest):
+        sent.append(statement)
+
+    sa.event.listen(engine, "before_cursor_execute", note)
+    yield sent
+    sa.event.remove(engine, "before_cursor_execute", note)
+
+
+async def test_a_plain_job_adds_one_statement_to_a_session_and_goes_with_its_rollback(url, engine, opened):
+    bench, plain = await opened(engine), sync_engine(url, poolclass=sa.NullPool)
+    undone, in_async, in_plain = (bench.job(delay=HOUR * hours) for hours in range(3))
+    async with AsyncSession(engine) as session:
+        await bench.store.insert_in(session, [undone])
+        await session.rollback()
+        with statements_of(engine.sync_engine) as sent:
+            await bench.store.insert_in(session, [in_async])
+        await session.commit()
+    with Session(plain) as session:
+        bench.store.insert_in_sync(session, [undone])
+        session.rollback()
+        with statements_of(plain) as sent_plain:
+            bench.store.insert_in_sync(session, [in_plain])
+        session.commit()
+    assert len(sent) == len(sent_plain) == 1
+    for job in (in_async, in_plain):
+        assert await bench.fetch_ids(5) == []
+        await bench.forward(HOUR)
+        assert await bench.fetch_ids(5) == [job.id]
+
+
+@pytest.mark.parametrize("connect", [asyncpg.connect, psycopg.AsyncConnection.connect])
+async def test_a_plain_job_on_the_connection_of_a_driver_wakes_a_worker(postgres_url, opened, connect):
+    bench = await opened(postgres_url, clock=None)
+    heard = []
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback((listener := await asyncpg.connect(postgres_url)).close)
+        stack.push_async_callback((connection := await connect(postgres_url)).close)
+        channel = channel_of(shared_tables("postgresql", "acemq_", None))
+        await listener.add_listener(channel, lambda *notification: heard.append(notification[-1]))
+        async with connection.transaction():
+            await bench.store.insert_in(connection, [job := bench.job()])
+        await until(lambda: heard == [job.queue])
+    assert await bench.fetch_ids() == [job.id]
+
+
+@pytest.mark.parametrize("listen", [False, True])
+async def test_the_commit_of_a_plain_job_wakes_a_worker_of_this_process_that_cannot_listen(
+    postgres_url, opened, listen
+):
+    engine = sync_engine(postgres_url, poolclass=sa.NullPool)
+    bench = await opened(engine, listen=listen, clock=None)
+    job = bench.job()
+    assert not await bench.store.wait([job.queue], SECOND / 100)
+    waiting = asyncio.create_task(bench.store.wait([job.queue], LIMIT))
+    await asyncio.sleep(0)
+    with engine.begin() as connection:
+        bench.store.insert_in_sync(connection, [job])
+    assert await waiting
+
+
+async def test_a_run_ends_with_its_result_in_one_statement_unless_it_has_lost_its_job(engine, opened):
+    bench = await opened(engine)
+    await bench.add()
+    lost = await bench.run_one()
+    await bench.fail(lost, SECOND)
+    await bench.forward(SECOND)
+    run = await bench.run_one()
+
+    def done(run):
+        return Succeed(job=run, result=KeptResult(EncodedResult(str(run.fence), "application/json"), HOUR))
+
+    async with engine.begin() as connection:
+        assert not await bench.store.finish_in(connection, done(lost))
+        with statements_of(engine.sync_engine) as sent:
+            assert await bench.store.finish_in(connection, done(run))
+    assert len(sent) == 1
+    await bench.forward(HOUR - SECOND)
+    assert (await bench.store.results([run.id]))[run.id].value == done(run).result.value
+    await bench.forward(SECOND)
+    assert await bench.store.results([run.id]) == {}
+
+
+async def test_kept_connections_that_the_server_has_ended_fail_no_call(url, opened):
+    bench = await opened(url)
+    for _ in range(2):
+        await bench.add()
+        await bench.succeed(await bench.run_one())
+        execute(url, f"SELECT pg_terminate_backend(pid) {OTHERS}")
+        await until(lambda: not execute(url, f"SELECT pid {OTHERS}"))
+        await asyncio.sleep(0.05)  # asyncpg reads the end of its sockets.
+
+
+@pytest.mark.parametrize("size", [1, 3])
+@pytest.mark.parametrize("way", ["asyncpg", "psycopg", pytest.param("pgbouncer", marks=pytest.mark.full)])
+async def test_the_pool_of_the_application_keeps_its_settings_and_its_rollbacks(
+    postgres_url, request, opened, way, size
+):
+    url, options = changed(postgres_url, drivername=f"postgresql+{way}"), {}
+    if way == "pgbouncer":
+        url, options = f"postgresql+psycopg://test@{request.getfixturevalue('pooled')}", UNPREPARED
+    engine = create_async_engine(url, pool_size=size, max_overflow=0, connect_args=options)
+    (settings,) = execute(postgres_url, "CREATE TABLE undone (n int)", SETTINGS)
+
+    async def use_connections(number):
+        async with AsyncExitStack() as stack:
+            for _ in range(number):
+                connection = await stack.enter_async_context(engine.connect())
+                assert await connection.scalar(sa.text(SETTINGS)) == settings
+                await connection.execute(sa.text("INSERT INTO undone VALUES (1)"))
+
+    bench = await opened(engine, listen=way != "pgbouncer")
+    await bench.add()
+    await bench.succeed(await bench.run_one())
+    await use_connections(1)
+    await bench.store.close()
+    await use_connections(size)
+    await engine.dispose()
+    assert execute(postgres_url, "SELECT n FROM undone") == []
