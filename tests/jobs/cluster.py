@@ -84,8 +84,8 @@ class Cluster(AsyncExitStack):
         proxy = await self.enter_async_context(Proxy(url.host, url.port))
         return await self.program(job_store(changed(url, host="127.0.0.1", port=proxy.port)), **options), proxy
 
-    def spawn(self, **plan):
-        return self._workers.run("tests.jobs.program", Plan(self.url, self._workers.record, **plan))
+    def spawn(self, program="tests.jobs.program", url=None, **plan):
+        return self._workers.run(program, Plan(url or self.url, self._workers.record, **plan))
 
     @contextmanager
     def stopped(self, worker):

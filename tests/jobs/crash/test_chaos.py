@@ -1,17 +1,24 @@
 """Many jobs, while workers are killed and stopped at random and the database server is killed."""
 
 import asyncio
+import itertools
 import random
 from collections import Counter, defaultdict
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 import pytest
 from sqlalchemy.exc import DBAPIError
 
+from acemq.errors import StoreUnavailableError
+from acemq.jobs import Place
 from tests.jobs.cluster import Cluster
-from tests.waiting import until_async
+from tests.jobs.pooled_program import Till
+from tests.pooler import pooler_of
+from tests.waiting import until, until_async
 
 RESTARTS = 5
+POOLED_SECONDS = 60
+POOLED_TIMES = {"heartbeat": 3, "heartbeat_timeout": 9, "fetch_lease": 9, "recovery_interval": 3, "poll": 1}
 PLAN = {"concurrency": 100, "times": {"heartbeat": 1, "heartbeat_timeout": 3, "fetch_lease": 3, "recovery_interval": 1}}
 CENSUS = """SELECT (SELECT count(*) FROM acemq_jobs), (SELECT count(*) FROM acemq_jobs_done),
   (SELECT count(*) FROM acemq_jobs_dead),
@@ -22,9 +29,9 @@ BUSY_WORKERS = "SELECT DISTINCT worker FROM acemq_jobs WHERE state > 0 AND task 
 """After `finish_in`, the handler's own transaction locks a job, for as long as its process is stopped."""
 
 
-async def kill_workers(cluster, seen):
-    """Keep four workers, and kill one every few seconds."""
-    workers = [cluster.spawn(**PLAN) for _ in range(4)]
+async def kill_workers(cluster, seen, count=4, plan=PLAN):
+    """Keep some workers, and kill one every few seconds."""
+    workers = [cluster.spawn(**plan) for _ in range(count)]
     while True:
         await asyncio.sleep(random.uniform(1, 4))
         for each in [each for each in workers if not each.is_running]:
@@ -32,10 +39,10 @@ async def kill_workers(cluster, seen):
             assert not cluster.recorder.lines("began", pid=each.pid), each.last_words()
             workers.remove(each)
         # On a busy machine, workers would otherwise be killed faster than they start.
-        if len({line.pid for line in cluster.recorder.lines("ready")} & {each.pid for each in workers}) == 4:
-            workers.pop(random.randrange(4)).kill()
+        if len({line.pid for line in cluster.recorder.lines("ready")} & {each.pid for each in workers}) == count:
+            workers.pop(random.randrange(count)).kill()
             seen["kills"] += 1
-        workers += [cluster.spawn(**PLAN) for _ in range(4 - len(workers))]
+        workers += [cluster.spawn(**plan) for _ in range(count - len(workers))]
 
 
 async def make_stale(cluster):
@@ -106,3 +113,52 @@ async def test_each_job_ends_exactly_once_whatever_is_killed(server, total, tmp_
             assert fence == max(fences[id])
             assert (id, fence) not in unsuccessful
             assert (id, fence) in returned or task == "pay"
+
+
+async def keep_enqueueing(till, accepted):
+    """Keep a short backlog, which a busy machine can work off, too."""
+    for number in itertools.count():
+        with suppress(StoreUnavailableError):  # After this error, the job may exist or not.
+            if (await till.jobs.read.count(Place.ACTIVE)).value < 20:
+                accepted.append((await (till.pay if number % 2 else till.order).enqueue(number)).id)
+                continue
+        await asyncio.sleep(0.2)
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("server", ["postgresql"], indirect=True)
+async def test_through_pgbouncer_no_job_is_lost_and_none_under_once_takes_effect_twice(server, tmp_path):
+    direct, accepted, seen = server.create_database("jobs"), [], Counter()
+
+    async def kill_one_more():
+        before = seen["kills"], len(accepted)
+        await asyncio.sleep(POOLED_SECONDS / 2)
+        await until(lambda: seen["kills"] > before[0] and len(accepted) > before[1], within=300)
+
+    with contextmanager(pooler_of)(direct) as pooled:
+        async with Cluster(direct, tmp_path) as cluster:
+            url = f"postgresql+psycopg://test@{pooled}"
+            plan = {"program": "tests.jobs.pooled_program", "url": url, "concurrency": 3, "times": POOLED_TIMES}
+            till = Till(url, cluster.recorder)
+            cluster.push_async_callback(till.engine.dispose)
+            async with till.jobs, asyncio.TaskGroup() as group:
+                killing = group.create_task(kill_workers(cluster, seen, 2, plan))
+                enqueueing = group.create_task(keep_enqueueing(till, accepted))
+                await kill_one_more()
+                await asyncio.to_thread(server.restart)
+                await kill_one_more()
+                enqueueing.cancel()
+                killing.cancel()
+            cluster.spawn(**plan)
+            ends = await cluster.worked_off(within=300)
+            done = await cluster.sql("SELECT id, task, payload FROM acemq_jobs_done")
+            payments = await cluster.sql("SELECT job FROM payments")
+            results = await cluster.sql("SELECT job_id FROM acemq_job_results")
+
+    print(dict(seen), len(accepted), "accepted", dict(ends))
+    assert {end for end, _ in ends} == {"succeeded"}
+    assert set(accepted) <= {id for id, *_ in done}
+    assert sorted(payments) == sorted(results) == sorted((id,) for id, task, _ in done if task == "pay")
+    paid, receipts = (sorted(payload for _, task, payload in done if task == each) for each in ("pay", "receipt"))
+    assert paid == receipts != []
