@@ -44,7 +44,8 @@ def insert_for_caller(tx: JobTransaction, jobs: Sequence[NewJob], channel: str |
     tx.wakes.add(jobs[0].queue)
     tx.notified.add(jobs[0].queue)
     run = partial(execute_compiled, tx.connection)
-    return [insert_single(run, tx.tables, jobs[0], tx.given_now, channel, notify_later_on(tx.connection))]
+    insert_single(run, tx.tables, jobs[0], tx.given_now, channel, notify_later_on(tx.connection))
+    return [Inserted(jobs[0].id)]
 
 
 def is_single(jobs: Sequence[NewJob]) -> bool:
