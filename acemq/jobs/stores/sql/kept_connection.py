@@ -118,5 +118,5 @@ class KeptDriverConnection:
             return cast("list[Row]", await self._driver.fetch(statement, *values))
         psycopg = import_module("psycopg")
         cursor = psycopg.AsyncRawCursor(self._driver, row_factory=psycopg.rows.dict_row)
-        await cursor.execute(statement, [list(each) if type(each) is tuple else each for each in values])  # arrays
+        await cursor.execute(statement, [[*each] if type(each) is tuple else each for each in values])  # arrays
         return cast("list[Row]", await cursor.fetchall())

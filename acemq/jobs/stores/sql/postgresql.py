@@ -226,9 +226,9 @@ class FastSteps:
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
         values = (now, _array(ids), _array(fences), self._stripe, len(ids))
-        call = (self._succeed_and_pass_on, *values, self._channel) if self.expects_locks else (self._succeed, *values)
+        text, more = (self._succeed_and_pass_on, [self._channel]) if self.expects_locks else (self._succeed, [])
         try:
-            (row,) = await self._settling.fetch(*call)
+            (row,) = await self._settling.fetch(text, *values, *more)
         except Exception as error:
             if error_code(error) != _DUPLICATE_KEY:
                 raise
