@@ -83,9 +83,12 @@ class FetchCursor(ABC):
 
 
 def _share_among(cursors: Iterable[FetchCursor]) -> int:
-    """Return the memory for one partition. Idle ones do not count, or they would slow down a busy one."""
-    backlogs = sum(each.buffered_bytes > MIN_BUFFERED_BYTES // 2 for each in cursors)
-    return min(max(MAX_TOTAL_BYTES // (backlogs or 1), MIN_BUFFERED_BYTES), MAX_BUFFERED_BYTES)
+    """Return the memory for one partition: an eighth of what is free.
+
+    Equal shares would not keep the limit, because a partition that has filled up early gives nothing back.
+    """
+    free = MAX_TOTAL_BYTES - sum(each.buffered_bytes for each in cursors)
+    return min(max(free // 8, MIN_BUFFERED_BYTES), MAX_BUFFERED_BYTES)
 
 
 class Fetcher(ClientThread[Consumer]):

@@ -109,14 +109,13 @@ async def test_the_backlogs_of_all_queues_share_one_limit_of_memory(topics, mq, 
         kept = tracemalloc.take_snapshot().filter_traces([tracemalloc.Filter(True, fetcher.__file__)])
     finally:
         tracemalloc.stop()
-    # The first queues got a larger share. With a limit for each, they would all have 2 MiB.
-    assert 2 * 2**20 < sum(each.size for each in kept.traces) < 8 * 2**20
+    assert 2 * 2**20 < sum(each.size for each in kept.traces) < 4 * 2**20
     await asyncio.gather(*(each.close(0) for each in consumers))
 
 
 async def test_idle_partitions_leave_the_memory_to_a_busy_one(mq, other, monkeypatch):
-    monkeypatch.setattr(fetcher, "MAX_TOTAL_BYTES", 2 * 2**20)
-    await mq.declare(Topology().queue("orders", partitions=8))
+    monkeypatch.setattr(fetcher, "MAX_TOTAL_BYTES", 16 * 2**20)
+    await mq.declare(Topology().queue("orders", partitions=32))
     other.write("orders", *[LARGE] * 200, partition=0)
     consumer = await mq.consume("orders", str, hang, prefetch=1)
     await until(lambda: is_full(mq, "orders"))
