@@ -166,7 +166,7 @@ class JobDatabase:
 
     @contextmanager
     def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:
-        is_private = self.engine is not self._given
+        is_private = connection.engine is not self.sync_engine
         # A level for one transaction needs no round trips to undo it.
         by_statement = not self._is_own and _is_mysql_with_transactions(connection)
         with (

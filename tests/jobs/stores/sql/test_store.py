@@ -215,6 +215,19 @@ async def test_the_idle_limit_ends_only_the_stores_own_writes(url, opened, monke
 
 @pytest.mark.full
 @on("mariadb")
+async def test_a_call_that_is_under_way_when_the_store_takes_its_own_pool_leaves_no_idle_limit(url, opened):
+    engine = sync_engine(url, pool_size=1, max_overflow=0)
+    bench = await opened(engine)
+    sa.event.listen(engine, "checkout", lambda *_: bench.store.use_own_pool(), once=True)
+    await bench.add()
+    with engine.connect() as connection:
+        limits = connection.exec_driver_sql("SHOW VARIABLES LIKE 'idle_transaction_timeout'").all()
+    engine.dispose()
+    assert {value for _, value in limits} <= {"0"}
+
+
+@pytest.mark.full
+@on("mariadb")
 async def test_a_connection_of_the_application_keeps_its_settings(url, opened):
     engine = sync_engine(url, pool_size=1, max_overflow=0)
     with engine.connect() as connection:
