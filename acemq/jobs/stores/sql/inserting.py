@@ -171,8 +171,11 @@ def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
     keys = sorted(rows)  # two transactions would otherwise wait for each other's keys
     if tx.dialect == "postgresql" and (unlocked := [key for key in keys if rows[key]["until"] != UNTIL_STARTED]):
         # Without a lock, for which the end of the job that has the key would wait. Its start is meant to wait.
-        new = tx.dialect_insert(t).on_conflict_do_nothing().returning(*t.c["task", "dedupe_key", "job_id"])
-        owners = _by_key(tx.all(new, [rows[key] for key in keys]))
+        if tx.connection.dialect.insert_executemany_returning:
+            new = tx.dialect_insert(t).on_conflict_do_nothing().returning(*t.c["task", "dedupe_key", "job_id"])
+            owners = _by_key(tx.all(new, [rows[key] for key in keys]))
+        else:  # The engine has `use_insertmanyvalues=False`.
+            tx.insert_missing(t, [rows[key] for key in keys])
         for chunk in chunks(key for key in unlocked if key not in owners):
             owners |= _by_key(tx.all(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))
     while keys := [key for key in keys if key not in owners]:  # again if a job has ended between the two statements

@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.tables import shared_tables
-from acemq.jobs.values import EncodedResult, KeptResult, Succeed
+from acemq.jobs.values import Dedupe, EncodedResult, KeptResult, Succeed, Until
 from acemq.testing.conformance.jobs.bench import HOUR, SECOND
 from tests.jobs.databases import UNPREPARED, changed, execute, sync_engine
 from tests.waiting import LIMIT, until
@@ -117,6 +117,13 @@ async def test_a_run_ends_with_its_result_in_one_statement_unless_it_has_lost_it
     assert (await bench.store.results([run.id]))[run.id].value == done(run).result.value
     await bench.forward(SECOND)
     assert await bench.store.results([run.id]) == {}
+
+
+async def test_several_dedupe_keys_are_taken_on_an_engine_that_returns_no_rows_of_a_batch(postgres_url, opened):
+    bench = await opened(sync_engine(postgres_url, poolclass=sa.NullPool, use_insertmanyvalues=False))
+    for keys, expected in (("aba", [True, True, False]), ("bc", [False, True])):
+        inserted = await bench.insert(*(bench.job(dedupe=Dedupe(key, Until.DONE)) for key in keys))
+        assert [each.was_new for each in inserted] == expected
 
 
 async def test_kept_connections_that_the_server_has_ended_fail_no_call(url, opened):
