@@ -118,5 +118,11 @@ class KeptDriverConnection:
             return cast("list[Row]", await self._driver.fetch(statement, *values))
         psycopg = import_module("psycopg")
         cursor = psycopg.AsyncRawCursor(self._driver, row_factory=psycopg.rows.dict_row)
-        await cursor.execute(statement, [[*each] if type(each) is tuple else each for each in values])  # arrays
+        await cursor.execute(statement, [_array(each) if type(each) in (list, tuple) else each for each in values])
         return cast("list[Row]", await cursor.fetchall())
+
+
+def _array(items: Sequence[str | int]) -> str:
+    """Return the literal of an array. psycopg replaces each quote by itself, which blocks the loop for large JSON."""
+    escaped = (str(each).replace("\\", "\\\\").replace('"', '\\"') for each in items)
+    return "{" + ",".join(f'"{each}"' for each in escaped) + "}"

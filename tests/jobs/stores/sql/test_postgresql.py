@@ -126,6 +126,19 @@ async def test_several_dedupe_keys_are_taken_on_an_engine_that_returns_no_rows_o
         assert [each.was_new for each in inserted] == expected
 
 
+async def test_texts_arrive_whole_without_the_slow_arrays_of_psycopg(url, opened, monkeypatch):
+    bench = await opened(url)
+    monkeypatch.setattr("psycopg.types.array.ListDumper.dump", None)
+    texts = ["NULL", " {a, b} ", '"\\"', "\\", "é\n'$1 %s", ""]
+    await bench.insert(*(bench.job(payload=text) for text in texts))
+    fetched = await bench.fetch(len(texts))
+    assert [each.payload for each in fetched] == texts
+    assert all(await bench.start(run := fetched[0].job))
+    steps = {f"step {text}": EncodedResult(text, "text/plain") for text in texts}
+    assert all(await asyncio.gather(*(bench.store.record_step(run, *step) for step in steps.items())))
+    assert await bench.store.steps(run.id) == steps
+
+
 async def test_kept_connections_that_the_server_has_ended_fail_no_call(url, opened):
     bench = await opened(url)
     for _ in range(2):
