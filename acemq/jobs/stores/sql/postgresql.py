@@ -217,15 +217,13 @@ class FastSteps:
 
     async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
         """`None` for each outcome that is left to the general step."""
-        if not all(
-            type(each) is Succeed and not (each.completed or each.duplicate_of or each.note or each.result)
-            for each in outcomes
-        ):
+        if any(type(each) is not Succeed or each.completed or each.duplicate_of or each.note for each in outcomes):
             return [None] * len(outcomes)
         # The rows are locked in order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
-        values = (now, _array(ids), _array(fences), self._stripe, len(ids))
+        results = _results_of([outcomes[place] for _, _, place in runs])
+        values = (now, _array(ids), _array(fences), self._stripe, len(ids), *results)
         text, more = (self._succeed_and_pass_on, [self._channel]) if self.expects_locks else (self._succeed, [])
         try:
             (row,) = await self._settling.fetch(text, *values, *more)
@@ -277,6 +275,16 @@ def _fetch_values(request: JobFetchRequest, bookmarks: str | None, floor: int) -
     where = (rotated(request), list(request.tasks), request.node, bookmarks)
     values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
     return *where, *values, *_permit(request.start), list(request.rates), floor
+
+
+def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:
+    rows = [
+        (number, result.value.payload, result.value.content_type, to_microseconds(result.keep))
+        for number, each in enumerate(outcomes, 1)
+        if type(each) is Succeed and (result := each.result)
+    ]
+    numbers, payloads, content_types, keeps = _columns(rows, 4)
+    return _array(numbers), payloads, content_types, _array(keeps)
 
 
 def _to_fetched(rows: Sequence[Row]) -> Fetched:

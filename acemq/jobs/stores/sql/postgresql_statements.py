@@ -256,6 +256,11 @@ counted AS (
   SELECT {_NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
   FROM gone GROUP BY queue, task ORDER BY queue, task
   {_ADD_TO_SERIES} RETURNING 1),
+kept AS (
+  INSERT INTO {{results}} (job_id, task, payload, content_type, expires_at)
+  SELECT id, task, ($7::text[])[place], ($8::text[])[place], {_NOW} + keep
+  FROM unnest($6::text::bigint[], $9::text::bigint[]) WITH ORDINALITY AS r (number, keep, place)
+    JOIN gone USING (number) ON CONFLICT DO NOTHING),
 archived AS (
   INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
   SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)"""
@@ -268,7 +273,9 @@ SELECT ARRAY(SELECT number FROM gone) AS numbers, (SELECT count(*) FROM gone) < 
 SUCCEED = _archiving("j.lock_key IS NULL AND j.awaited IS NULL") + _ARCHIVED
 """Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
 
-It leaves out jobs with a lock or with dependants. Dependants need a snapshot from after the row's lock."""
+It leaves out jobs with a lock or with dependants. Dependants need a snapshot from after the row's lock.
+
+`$6` to `$9` are the results of some runs. The payloads stay out of the join, which may read its rows for each run."""
 
 SUCCEED_AND_PASS_ON = f"""{_archiving("j.awaited IS NULL")},
 seen AS MATERIALIZED (
@@ -293,9 +300,9 @@ put_off AS (
   SELECT {_NOW}, random() * 2 ^ 62, 'lock', lock_key FROM seen
   WHERE lock_key NOT IN (SELECT lock_key FROM passed UNION ALL SELECT lock_key FROM unused) RETURNING 1)
 {_ARCHIVED}, (
-  SELECT count(pg_notify($6, queue)::text)
-  FROM (SELECT queue::text FROM heads UNION SELECT '{ANY_QUEUE}' FROM put_off) woken WHERE $6::text IS NOT NULL)"""
-"""`SUCCEED` that also archives jobs with a lock, and gives each lock to its oldest job. `$6` is the channel.
+  SELECT count(pg_notify($10, queue)::text)
+  FROM (SELECT queue::text FROM heads UNION SELECT '{ANY_QUEUE}' FROM put_off) woken WHERE $10::text IS NOT NULL)"""
+"""`SUCCEED` that also archives jobs with a lock, and gives each lock to its oldest job. `$10` is the channel.
 
 Each look of `locks.pass_on` writes a new version of the lock's row. If the row still has the version of this snapshot,
 the statement has therefore missed no look, and each later one sees its result. Otherwise it stores a follow-up, as it

@@ -119,6 +119,34 @@ async def test_a_run_ends_with_its_result_in_one_statement_unless_it_has_lost_it
     assert await bench.store.results([run.id]) == {}
 
 
+@pytest.mark.parametrize("has_locks", [False, True])
+async def test_one_settlement_keeps_the_result_of_each_run_that_still_has_its_job(url, opened, has_locks):
+    bench = await opened(url)
+    await bench.add()
+    lost = await bench.run_one()
+    await bench.fail(lost, HOUR)
+    if has_locks:
+        await bench.add(lock="first")
+        await bench.succeed(await bench.run_one())
+    await bench.insert(*(bench.job(lock=name if has_locks else None) for name in "abc"))
+    short, without, long = [await bench.run_one() for _ in range(3)]
+    values = {
+        short.id: EncodedResult("NULL", "text/plain"),
+        long.id: EncodedResult('{"a": "\\\\,é"}', "application/json"),
+    }
+    outcomes = [
+        Succeed(job=long, result=KeptResult(values[long.id], HOUR)),
+        Succeed(job=without),
+        Succeed(job=lost, result=KeptResult(values[long.id], HOUR)),
+        Succeed(job=short, result=KeptResult(values[short.id], SECOND)),
+    ]
+    assert await bench.store.settle(outcomes) == [True, True, False, True]
+    ids = [each.job.id for each in outcomes]
+    assert {job: result.value for job, result in (await bench.store.results(ids)).items()} == values
+    await bench.forward(SECOND)
+    assert list(await bench.store.results(ids)) == [long.id]
+
+
 async def test_several_dedupe_keys_are_taken_on_an_engine_that_returns_no_rows_of_a_batch(postgres_url, opened):
     bench = await opened(sync_engine(postgres_url, poolclass=sa.NullPool, use_insertmanyvalues=False))
     for keys, expected in (("aba", [True, True, False]), ("bc", [False, True])):

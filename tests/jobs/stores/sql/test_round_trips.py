@@ -194,7 +194,7 @@ async def trips_of_one_job(bench, trips, name):
 @pytest.mark.parametrize(
     ("cluster_url", "expected"),
     [
-        ("postgresql", {"dedupe": 7, "lock": 11, "result": 8, "get": 3}),
+        ("postgresql", {"dedupe": 7, "lock": 11, "result": 1, "get": 3}),
         ("mariadb", {"insert": 4, "dedupe": 5, "lock": 8, "fetch": 5, "start": 5, "idle": 3, "result": 6, "get": 3}),
     ],
     indirect=["cluster_url"],
