@@ -28,6 +28,7 @@ from .clients import log
 from .entries import BindingEntry, Entry, ExchangeEntry, ExternalEntry, MarkEntry, QueueEntry, StartOffsets
 from .layout import DIRECT_EXCHANGES, TOPIC_NAME, TopicLayout
 from .options import KafkaOptions
+from .producer import RecordWriter
 from .registry import Registry
 from .starts import Starts
 
@@ -40,8 +41,8 @@ Owner = QueueEntry | ExchangeEntry
 
 
 class Declarations:
-    def __init__(self, options: KafkaOptions, admin: Admin, registry: Registry) -> None:
-        self._options, self._admin, self._registry = options, admin, registry
+    def __init__(self, options: KafkaOptions, admin: Admin, registry: Registry, writer: RecordWriter) -> None:
+        self._options, self._admin, self._registry, self._writer = options, admin, registry, writer
         self.names: set[str] = set()
         """The queues and exchanges that this connection has declared."""
         self._checked: set[str] = set()
@@ -230,6 +231,7 @@ class Declarations:
             await registry.refresh()
             await registry.write([each for each in changed if registry.entries.get(each.key) == before.get(each.key)])
         await self._admin.create(missing)
+        self._writer.note_created([topic.name for topic in missing])
         await registry.write([each for each in layout.external if each.key not in before])
 
     def _settled_exchange(self, entry: ExchangeEntry, topics: Mapping[str, Topic]) -> ExchangeEntry:

@@ -75,8 +75,8 @@ class Feed(FetchCursor):
         assignment: Assignment,
         reader: FeedReader,
     ) -> None:
-        super().__init__((topic.name, number), progress.first)
-        self.source, self.topic, self.number, self.assignment = source, topic, number, assignment
+        super().__init__(topic, number, progress.first)
+        self.source, self.number, self.assignment = source, number, assignment
         self.queue = entry.queue_of(number)
         self.origin = Origin(
             queue=self.queue,

@@ -10,7 +10,7 @@ from typing import cast
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
 
-from .admin import Partition
+from .admin import Partition, Topic
 from .clients import POLL_SECONDS, Clients, ClientThread, is_denied, log
 from .entries import TOPOLOGY_TOPIC
 from .gaps import RecordGap
@@ -53,8 +53,9 @@ def weight_of(messages: Sequence[Message | RecordGap]) -> int:
 class FetchCursor(ABC):
     """A position in one partition. The fetcher calls its methods on the event loop."""
 
-    def __init__(self, partition: Partition, offset: int) -> None:
-        self.partition = partition
+    def __init__(self, topic: Topic, number: int, offset: int) -> None:
+        self.topic = topic
+        self.partition: Partition = (topic.name, number)
         self.fetch_at = offset
         self.fetched_bytes = 0
         """Only the thread changes this and `fetch_at`."""
@@ -102,6 +103,8 @@ class Fetcher(ClientThread[Consumer]):
         self._followed: dict[Partition, FetchCursor] = {}
         """The thread's copy of `cursors`."""
         self._assigned: dict[Partition, FetchCursor] = {}
+        self._topic_ids: dict[str, str] = {}
+        """The topics that the client has ever read, by name."""
         group = clients.options.prefix + TOPOLOGY_TOPIC  # The client demands one, but neither joins nor commits.
         super().__init__(clients, Consumer, "fetches from Kafka", {**_SETTINGS, "group.id": group})
 
@@ -127,10 +130,14 @@ class Fetcher(ClientThread[Consumer]):
         wanted = self.cursors.copy()
         if wanted == self._assigned == self._followed:
             return
+        if any(self._topic_ids.get(each.name, each.id) != each.id for each in self._new_topics(wanted)):
+            # The client keeps the leader epochs of a deleted topic, and so never finds the leaders of its namesake.
+            self._replace_client()
         for partition, cursor in list(self._assigned.items()):
             if wanted.get(partition) is not cursor:
                 self._unassign(partition)
-        new_topics = {each.partition[0] for each in wanted.values() if self._followed.get(each.partition) is not each}
+        new_topics = {each.name: each.id for each in self._new_topics(wanted)}
+        self._topic_ids |= new_topics
         self._followed = wanted
         most = _share_among(self._sharing())
         added = {
@@ -143,7 +150,10 @@ class Fetcher(ClientThread[Consumer]):
             self._assigned |= added
             self._find_leaders(new_topics)
 
-    def _find_leaders(self, new_topics: set[str]) -> None:
+    def _new_topics(self, wanted: dict[Partition, FetchCursor]) -> list[Topic]:
+        return [each.topic for each in wanted.values() if self._followed.get(each.partition) is not each]
+
+    def _find_leaders(self, new_topics: Iterable[str]) -> None:
         """Ask for the leaders of new topics now, because the client would wait up to a second to do so."""
         with suppress(KafkaException):
             for topic in new_topics:
@@ -214,6 +224,7 @@ class Fetcher(ClientThread[Consumer]):
         self._assigned.clear()
         self._followed = {}
         super()._start_anew()
+        self._topic_ids.clear()
 
     def _close(self) -> None:
         self.client.close()

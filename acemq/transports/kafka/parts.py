@@ -45,7 +45,7 @@ class KafkaParts:
         self.writer = RecordWriter(self.clients, self.admin)
         self.tables = Tables(self.clients, self.admin)
         self.registry = Registry(options.prefix, self.admin, self.tables, self.writer)
-        self.declarations = Declarations(options, self.admin, self.registry)
+        self.declarations = Declarations(options, self.admin, self.registry, self.writer)
         self.positions = Positions(self.admin, self.registry, self.tables, self.writer)
         self.publisher = KafkaPublisher(
             options.max_message,

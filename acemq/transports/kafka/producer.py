@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import partial
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
@@ -64,6 +64,8 @@ class _ProducerThread(ClientThread[Producer]):
     def __init__(self, clients: Clients, unanswered: set[_Sending], *, is_alone: bool) -> None:
         self.has_answered = TimedEvent()
         """Set when it has stopped, and none of its records waits any more."""
+        self.topics: set[str] = set()
+        """Those to which it has written."""
         self._unanswered = unanswered
         self._is_replaced = False
         fixed = {"batch.num.messages": 1} if is_alone else {}
@@ -74,6 +76,7 @@ class _ProducerThread(ClientThread[Producer]):
         self._unanswered.add(sending)
         produce = self.client.produce
         for at, each in enumerate(records):
+            self.topics.add(each.topic)
             answer = partial(self._answer, sending, at)
             try:
                 produce(each.topic, each.value, each.key, each.partition, answer, headers=each.headers)
@@ -82,6 +85,11 @@ class _ProducerThread(ClientThread[Producer]):
             except BufferError:
                 answer(KafkaError(KafkaError.THROTTLING_QUOTA_EXCEEDED, "the client's buffer is full"), None)
         return sending
+
+    def retire(self) -> None:
+        """Stop after the waiting records. The next write makes a new producer."""
+        self._is_replaced = True
+        self.stop()
 
     def _answer(self, sending: _Sending, at: int, error: KafkaError | None, _: Message | None) -> None:
         sending.answers[at] = error
@@ -104,8 +112,7 @@ class _ProducerThread(ClientThread[Producer]):
             self._post(self.stop)
 
     def _start_anew(self) -> None:
-        self._is_replaced = True
-        self._post(self.stop)  # The next write makes a new producer.
+        self._post(self.retire)
 
     def _close(self) -> None:
         try:
@@ -156,6 +163,12 @@ class RecordWriter:
         for result in await self.write(records, CALL_SECONDS):
             if result.error is not None:
                 raise result.error
+
+    def note_created(self, topics: Collection[str]) -> None:
+        """Replace each producer that knows an earlier topic of such a name. It would write by what it knows of that."""
+        for producer in self._producers.values():
+            if not producer.topics.isdisjoint(topics):
+                producer.retire()
 
     async def wait_for_answers(self) -> None:
         for sending in list(self._unanswered):

@@ -18,8 +18,7 @@ class Table(FetchCursor):
     """Follows a partition from its start."""
 
     def __init__(self, topic: Topic, number: int) -> None:
-        super().__init__((topic.name, number), 0)
-        self.topic_id = topic.id
+        super().__init__(topic, number, 0)
         self._position = 0
         self._problem: str | None = None
         self._moved = Condition()
@@ -98,7 +97,7 @@ class Tables:
     async def letters(self, topic: Topic, number: int) -> LetterIndex:
         """Return the index of a partition, with all that was written before this call."""
         index = self._letters.get((topic.name, number))
-        if index is None or index.topic_id != topic.id:
+        if index is None or index.topic.id != topic.id:
             index = self._letters[topic.name, number] = LetterIndex(topic, number)
         if end := await self.end_of(index):
             self.follow(index)

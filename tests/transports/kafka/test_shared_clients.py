@@ -169,6 +169,33 @@ async def test_a_queue_that_is_made_anew_is_read_by_the_fetcher_that_knew_the_ol
     assert fetchers_of(mq) == [shared]
 
 
+async def test_a_queue_that_is_made_anew_is_read_although_the_old_one_had_later_leaders(mq, kafka, other):
+    await mq.declare(Topology().queue("mail", partitions=1).queue("orders", partitions=1))
+    await asyncio.to_thread(kafka.restart)  # This raises the leader epochs. Those of a new topic begin at 0.
+    await mq.consume("mail", int, (mail := Inbox()).handle)
+    other.write("mail", "0")
+    await mail.has(1)
+    for number in (1, 2):
+        await mq.declare(Topology().queue("orders", partitions=1))
+        other.write("orders", str(number))
+        async with mq.consume("orders", int, (orders := Inbox()).handle):
+            await orders.has(1)
+        assert orders.payloads == [number]
+        await mq.delete("orders")
+        await mq.send("mail", number)
+    await mail.has(3)
+    assert mail.payloads == [0, 1, 2]
+
+
+async def test_a_queue_that_is_made_anew_takes_messages_at_once(mq, other):
+    for partitions in (4, 1, 2):
+        await mq.declare(Topology().queue("orders", partitions=partitions))
+        for number in range(20):
+            await mq.send("orders", number)
+        assert len(other.read("orders")) == 20
+        await mq.delete("orders")
+
+
 async def test_a_topic_without_the_right_to_read_is_named_each_time_and_holds_up_no_other(kafka, other):
     payments = other.create("payments")
     other.allow_guest("topic", "payments", "describe")
