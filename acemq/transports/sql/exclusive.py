@@ -14,7 +14,8 @@ from sqlalchemy import exc
 from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq._util.aio import shielded
-from acemq.core.transport import TransportError
+from acemq.core.reasons import no_answer
+from acemq.core.transport import TimedOut, TransportError
 from acemq.transports.base.coalescer import Coalescer
 
 from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector
@@ -94,7 +95,13 @@ class LeaseHolders:
             rows = connection.execute(database.statements["exclusive_holders"], parameters)
             return {int(queue): decode_text(holder) for queue, holder in rows}
 
-        holders = await self._reconnector.run(read, within=ANSWER_TIMEOUT_SECONDS, autocommit=True, read_only=True)
+        await self._reconnector.wait_connected(asyncio.get_running_loop().time() + ANSWER_TIMEOUT_SECONDS)
+        try:
+            # All standby consumers wait for this statement, and its connection may be the only one that is silent.
+            async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS if database.can_hang else None):
+                holders = await self._reconnector.run_now(read, autocommit=True, read_only=True)
+        except TimeoutError:
+            raise TimedOut(f"{database.address.endpoint}: {no_answer(ANSWER_TIMEOUT_SECONDS)}") from None
         return [holders.get(queue) for queue in queues]
 
 
