@@ -42,9 +42,10 @@ def _session_ended(session: Session, transaction: SessionTransaction) -> None:
 
 def _wake_waiting(committer: Session | Connection) -> None:
     waiting, _WAITING[committer] = _WAITING[committer], {}
-    running = None
-    with suppress(RuntimeError):  # This thread has no loop.
+    try:
         running = asyncio.get_running_loop()
+    except RuntimeError:  # This thread has no loop.
+        running = None
     for loop, wake, arguments in waiting:
         call_soon = loop.call_soon if loop is running else loop.call_soon_threadsafe  # The latter writes to a socket.
         with suppress(RuntimeError):  # the loop is closed

@@ -106,7 +106,8 @@ def announce_statement(connection: Connection, cursor: object, statement: str) -
 
 def announce_join(connection: Connection) -> None:
     """A store is about to write in a caller's transaction. It may do so past the dialect, or in memory for a test."""
-    _call_hooks(connection, "before_join")
+    for hook in vars(connection).get(_HOOKS, _NOTHING).get("before_join", ()):
+        hook(connection)
 
 
 def wrap_dialect(dialect: Dialect) -> None:

@@ -105,8 +105,8 @@ class SessionStep:
             self._earlier[session] = {state: values for state, values in changes.items() if state not in states}
 
 
-def note_begin(session: Session, transaction: object, connection: Connection) -> None:
-    """The session may be one that the step has just opened for its task."""
+def note_unguarded_session() -> None:
+    """It may be one that the caller's step has just opened for its task."""
     if _RUNNING:
         for step in _steps_of_caller():
             step.guard_sessions()
