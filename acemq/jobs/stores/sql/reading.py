@@ -32,6 +32,8 @@ from acemq.jobs.stores.sql.transaction import JobTransaction, clock_of
 from acemq.jobs.stores.transitions import StoredBreaker, Surroundings, view_of
 from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, TaskResult, WorkerRecord
 
+MAX_SHARED_READS = 100
+"""Most jobs in a read that several callers share."""
 BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
 """Columns that `StoredBreaker` has with the same name and type."""
 _BLOCKED_VIEWS = {LOCKED: JobView.LOCKED, WAITING: JobView.WAITING}
@@ -43,6 +45,15 @@ _ALL_STATES = {**STATES, _SUCCEEDED: JobState.SUCCEEDED, _DEAD: JobState.DEAD}
 def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
     found = find(tx, job_id)
     return None if found is None else records(tx, found[0], [found[1]])[0]
+
+
+def get_each(tx: JobTransaction, ids: Sequence[str]) -> list[JobRecord | None]:
+    """Several jobs take a statement for each place. One that moves in between may be missed, and is read alone."""
+    found: dict[str, JobRecord] = {}
+    if len(ids) > 1:
+        for place, t in tx.tables.places.items():
+            found |= {job.id: job for job in records(tx, place, tx.all(sa.select(t).where(tx.by_id(t, ids))))}
+    return [found.get(job_id) or get(tx, job_id) for job_id in ids]
 
 
 def find(tx: JobTransaction, job_id: str) -> tuple[Place, Row, TaskResult | None] | None:
@@ -68,12 +79,17 @@ def _select_job(tables: JobTables) -> sa.Executable:
 
 
 def state(tx: JobTransaction, job_id: str) -> JobState | None:
+    return state_of_each(tx, [job_id])[0]
+
+
+def state_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[JobState | None]:
     jobs, done, dead = tx.tables.places.values()
     succeeded, died = (sa.literal_column(str(each), sa.Integer) for each in (_SUCCEEDED, _DEAD))
     states = {jobs: jobs.c.state, done: succeeded, dead: died}
     # One statement sees a job that moves exactly once.
-    found = tx.connection.scalar(sa.union_all(*(sa.select(of).where(t.c.id == job_id) for t, of in states.items())))
-    return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
+    rows = tx.all(sa.union_all(*(sa.select(t.c.id, of).where(tx.by_id(t, ids)) for t, of in states.items())))
+    found = {row["id"]: _ALL_STATES.get(row["state"], JobState.PENDING) for row in rows}
+    return [found.get(job_id) for job_id in ids]
 
 
 def key_holder(tx: JobTransaction, task: str, key: str) -> str | None:

@@ -33,6 +33,10 @@ def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult
     return {row["job_id"]: result for row in rows if (result := to_result(tx, row))}
 
 
+def result_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[TaskResult | None]:
+    return list(map(read_results(tx, ids).get, ids))
+
+
 def to_result(tx: JobTransaction, row: Row) -> TaskResult | None:
     return TaskResult(row["task"], to_encoded(row)) if row["expires_at"] > tx.now else None
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from copy import deepcopy
 from datetime import timedelta
 from functools import partial
+from typing import TypeVar
 
 import sqlalchemy as sa
 from msgspec.structs import replace
@@ -57,6 +58,7 @@ from acemq.jobs.stores.sql.results import (
     read_steps,
     record_new_step,
     record_steps,
+    result_of_each,
     steps_of_each,
 )
 from acemq.jobs.stores.sql.single_insert import insert_for_caller
@@ -77,6 +79,8 @@ from acemq.jobs.values import (
     JobClaim,
     JobFetchRequest,
     JobOutcome,
+    JobRecord,
+    JobState,
     JobStoreCapabilities,
     NewJob,
     Purged,
@@ -85,9 +89,12 @@ from acemq.jobs.values import (
     Signal,
     Start,
     Succeed,
+    TaskResult,
     Watched,
 )
 from acemq.stores.sql.source import EngineSource
+
+R = TypeVar("R")
 
 
 class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
@@ -174,9 +181,16 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._insert = SharedInserts(self._insert_now)
         self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
         self._read_steps = SharedCalls(self._read_steps_now, MAX_SHARED_STEPS)
-        self._read_attempts = SharedCalls(self._read_attempts_now, MAX_SHARED_STEPS)
+        self._read_attempts = self._shared_read(reading.attempts_of_each)
+        self._read_jobs = self._shared_read(reading.get_each)
+        self._read_states = self._shared_read(reading.state_of_each)
+        self._read_results = self._shared_read(result_of_each)
         self._notifications = self._runner.notifications
         self._insert_for_caller = partial(insert_for_caller, channel=self._notifications.channel)
+
+    def _shared_read(self, read: Callable[[JobTransaction, Sequence[str]], list[R]]) -> SharedCalls[str, R]:
+        """Callers that wait for many jobs must not take a connection for each, as the worker needs them too."""
+        return SharedCalls(lambda ids: self._runner.read(lambda tx: read(tx, ids)), reading.MAX_SHARED_READS)
 
     # Setup
 
@@ -330,8 +344,14 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return (await self._read_attempts([job_id]))[0]  # each run of a saga reads them
 
-    async def _read_attempts_now(self, ids: Sequence[str]) -> list[list[AttemptRecord]]:
-        return await self._runner.read(partial(reading.attempts_of_each, ids=ids))
+    async def get(self, job_id: str) -> JobRecord | None:
+        return (await self._read_jobs([job_id]))[0]
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        return (await self._read_states([job_id]))[0]
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        return {job_id: kept for job_id, kept in zip(ids, await self._read_results(ids), strict=True) if kept}
 
     async def signal(self, signal: Signal) -> bool:
         fast = self._runner.fast if signal.actor is None and signal.value != TIMED_OUT else None

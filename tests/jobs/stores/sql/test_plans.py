@@ -1,5 +1,6 @@
 """The steps of workers and operators use indexes. Some filters of unfinished jobs read all of them."""
 
+import asyncio
 import re
 
 import pytest
@@ -73,6 +74,8 @@ async def make_every_step(bench):
     await store.purge(Place.ARCHIVE, [done.id], OPERATOR)
     assert (await store.purge_expired(Retention(dead=None, cancelled=HOUR), 1_000)).dead == 2
     await store.get(dead.id)
+    for read in (store.get, store.state_of_job):
+        await asyncio.gather(read(dead.id), read(failed.id))
     await store.queues()
     for match in (JobFilter(), JobFilter(tag="red")):
         for place in Place:

@@ -148,6 +148,27 @@ async def test_runs_of_sagas_share_the_read_of_their_attempts(counted, opened):
     assert [[each.fence for each in attempts] for attempts in found] == [[failed.fence], *([] for _ in others)]
 
 
+@pytest.mark.parametrize("name", ["state_of_job", "get", "results"])
+async def test_callers_that_wait_for_jobs_share_their_reads(counted, opened, name):
+    url, trips = counted
+    bench = await opened(url)
+    ids = [*await bench.add(2 * MANY), "unknown"]
+    dead, _running, *done = await bench.run(MANY)
+    await bench.bury(dead)
+    await bench.settle(
+        *(Succeed(job=run, result=KeptResult(EncodedResult(f'"{run.id}"', "text/json"), HOUR)) for run in done)
+    )
+
+    def read(job_id):
+        return getattr(bench.store, name)([job_id] if name == "results" else job_id)
+
+    alone = [await read(job_id) for job_id in ids]
+    assert len([*filter(None, alone)]) == (len(done) if name == "results" else 2 * MANY)
+    before = len(trips)
+    assert await asyncio.gather(*map(read, ids)) == alone
+    assert len(trips) - before < MANY
+
+
 @pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
 async def test_a_step_is_recorded_in_one_round_trip_also_after_a_failure(counted, opened):
     url, trips = counted
