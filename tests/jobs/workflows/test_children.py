@@ -321,3 +321,27 @@ async def test_a_child_may_have_the_own_lock_if_no_wait_for_it_is_endless(world,
     await close.options(lock="SE-1").enqueue()
     await world.advance(2 * DAY)
     assert world.calls == ["child", "closed", "follow-up"]
+
+
+async def test_the_ends_of_many_children_are_read_at_the_same_time(world, jobs, start, monkeypatch):
+    child, get, reading, rounds = jobs.task("child")(world.do), world.link.get, set(), []
+
+    async def slow_get(job_id):
+        if not reading:
+            rounds.append(job_id)
+        reading.add(job_id)
+        await asyncio.sleep(0)
+        reading.remove(job_id)
+        return await get(job_id)
+
+    async def handler(job: JobContext) -> list[str | None]:
+        calls = [child.options(delay=HOUR).call(str(number)) for number in range(300)]
+        return await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, calls))
+
+    monkeypatch.setattr(world.link, "get", slow_get)
+    world.link.calls.clear()
+    handle = await start(handler)
+    await world.advance(1)
+    assert world.link.calls["get"] < 5  # The first unfinished child ends the search.
+    assert await world.result(handle) == [None] * 300
+    assert len(rounds) < 30

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING
@@ -12,7 +12,7 @@ from acemq.jobs.stores import JobStateReader, JobStore
 from acemq.jobs.tasks.child_records import CHILD_RESULT
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.values import EncodedResult, JobRecord, JobState
-from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.context import WorkerContext
@@ -58,16 +58,13 @@ class ChildResults:
         self.has_unfinished = False
         self.deleted = []
         ended: list[JobRecord] = []
-        for job_id in self.left:
-            match await self._journal.ask(partial(_read_if_ended, job_id)):
-                case JobRecord() as job:
-                    ended.append(job)
-                case None:
-                    self.deleted.append(job_id)
-                case JobState():
-                    self.has_unfinished = True
-                    if not reads_all:
-                        break
+        for ids in _in_growing_parts(self.left):
+            jobs = await self._journal.ask_all(partial(_read_if_ended, job_id) for job_id in ids)
+            ended += [job for job in jobs if isinstance(job, JobRecord)]
+            self.deleted += [job_id for job_id, job in zip(ids, jobs, strict=True) if job is None]
+            self.has_unfinished |= any(isinstance(job, JobState) for job in jobs)
+            if self.has_unfinished and not reads_all:
+                break
         self.dead = [job for job in ended if job.state is JobState.DEAD]
         await self._record_successes([job for job in ended if job.state is JobState.SUCCEEDED], now)
 
@@ -90,6 +87,14 @@ class ChildResults:
 
 def is_collected(job_id: str, journal: Journal) -> bool:
     return CHILD_RESULT + job_id in journal.entries
+
+
+def _in_growing_parts(ids: Sequence[str]) -> Iterator[Sequence[str]]:
+    """The parts double, so a search that ends early has read at most twice as many jobs as it needed."""
+    first = 0
+    while part := ids[first : first + min(first + 1, MAX_CALLS_AT_ONCE)]:
+        yield part
+        first += len(part)
 
 
 async def _read_if_ended(job_id: str, store: JobStore) -> JobRecord | JobState | None:

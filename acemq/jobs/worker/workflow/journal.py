@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from operator import attrgetter
@@ -28,7 +28,7 @@ log = logging.getLogger("acemq")
 
 T = TypeVar("T")
 
-MAX_WRITES_AT_ONCE = 100
+MAX_CALLS_AT_ONCE = 100
 MAX_CHILDREN_IN_STAMP = 100
 _RETRY_SECONDS = 1.0
 _KINDS_IN_TIMELINE = ("failed", "cancelled", "retry")
@@ -182,11 +182,8 @@ class Journal:
     async def write_all(self, entries: Entries) -> None:
         """Store entries in any order. A database takes those that come together in one transaction."""
         names = list(entries)
-        for first in range(0, len(names), MAX_WRITES_AT_ONCE):
-            writes = (self.write(name, entries[name]) for name in names[first : first + MAX_WRITES_AT_ONCE])
-            for error in await asyncio.gather(*writes, return_exceptions=True):
-                if error is not None:
-                    raise error
+        for first in range(0, len(names), MAX_CALLS_AT_ONCE):
+            await _together(self.write(name, entries[name]) for name in names[first : first + MAX_CALLS_AT_ONCE])
 
     def write_later(self, name: str, entry: EncodedResult) -> None:
         if name not in self.entries:
@@ -272,6 +269,10 @@ class Journal:
             if (timer := self._calls.pop(limit)) is not None:
                 timer.cancel()
 
+    async def ask_all(self, calls: Iterable[Callable[[JobStore], Awaitable[T]]]) -> list[T]:
+        """Make calls at the same time, so that the store can send them together."""
+        return await _together(map(self.ask, calls))
+
     async def _repeat(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step.
 
@@ -328,6 +329,16 @@ class Journal:
         self.check_not_lost()
         if self._run.cancelled is not None:
             raise JobStoppedError(self._run.cancelled)
+
+
+async def _together(calls: Iterable[Awaitable[T]]) -> list[T]:
+    """Return the results of the calls, or raise the first error once all have ended."""
+    results: list[T] = []
+    for result in await asyncio.gather(*calls, return_exceptions=True):
+        if isinstance(result, BaseException):
+            raise result
+        results.append(result)
+    return results
 
 
 def _in_parts(notes: Sequence[Note]) -> Iterator[list[Note]]:
