@@ -130,6 +130,8 @@ class Traffic:
         self._thread.join()
         for key in self._selector.get_map().values():
             key.fileobj.close()
+            if key.fileobj is not self._listener:
+                key.data[0].close()  # It is no longer registered if its side has ended first.
         self._selector.close()
 
     @property
