@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from importlib import import_module
@@ -28,6 +28,10 @@ _FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", 
 
 class KeptDriverConnection:
     """A connection of the pool that stays open between calls. No other user of the pool ever gets its settings."""
+
+    # Each new connection sets these two for its driver.
+    _query: Callable[..., Awaitable[list[Row]]]
+    _is_ended: Callable[[], bool]
 
     def __init__(self, database: JobDatabase, *, keeps: bool) -> None:
         """`keeps`: false if the pool cannot spare a connection. Each call then borrows one."""
@@ -67,12 +71,12 @@ class KeptDriverConnection:
 
     async def _run(self, statement: str, values: Sequence[Any]) -> list[Row]:
         try:
-            while self._driver is None or is_ended_by_server(self._driver):
+            while self._driver is None or self._is_ended():
                 await self._connect()
             if self._keeps:
-                return await self._query(statement, values)
+                return await self._query(statement, *values)
             await self._execute(_FOR_TRANSACTION)
-            rows = await self._query(statement, values)
+            rows = await self._query(statement, *values)
         except BaseException:
             await self.close()
             raise
@@ -100,12 +104,17 @@ class KeptDriverConnection:
         assert isinstance(self._database.engine, AsyncEngine)
         with connecting():
             self._connection = await self._database.engine.connect()
-        self._driver = (await self._connection.get_raw_connection()).driver_connection
-        if self._is_psycopg:  # SQLAlchemy undoes this when the connection returns to the pool.
+        driver: Any = (await self._connection.get_raw_connection()).driver_connection
+        self._driver = driver
+        if self._is_psycopg:
+            self._query, self._is_ended = partial(_query_psycopg, driver), partial(is_ended_by_server, driver)
+            # SQLAlchemy undoes this when the connection returns to the pool.
             await self._connection.execution_options(isolation_level="AUTOCOMMIT")
-        if self._keeps and not is_ended_by_server(self._driver):
+        else:
+            self._query, self._is_ended = driver.fetch, driver.is_closed
+        if self._keeps and not self._is_ended():
             # A pooler such as PgBouncer reports a process id of its own, and shares the session with other clients.
-            (session,) = await self._query("SELECT pg_backend_pid() AS id", ())
+            (session,) = await self._query("SELECT pg_backend_pid() AS id")
             self._keeps = session["id"] == session_id(self._driver)
             if self._keeps:
                 await self._execute(_FOR_SESSION)
@@ -113,13 +122,12 @@ class KeptDriverConnection:
     async def _execute(self, commands: str) -> None:
         await (self._driver.execute(commands, prepare=False) if self._is_psycopg else self._driver.execute(commands))
 
-    async def _query(self, statement: str, values: Sequence[Any]) -> list[Row]:
-        if not self._is_psycopg:
-            return cast("list[Row]", await self._driver.fetch(statement, *values))
-        psycopg = import_module("psycopg")
-        cursor = psycopg.AsyncRawCursor(self._driver, row_factory=psycopg.rows.dict_row)
-        await cursor.execute(statement, [_array(each) if type(each) in (list, tuple) else each for each in values])
-        return cast("list[Row]", await cursor.fetchall())
+
+async def _query_psycopg(driver: Any, statement: str, *values: Any) -> list[Row]:
+    psycopg = import_module("psycopg")
+    cursor = psycopg.AsyncRawCursor(driver, row_factory=psycopg.rows.dict_row)
+    await cursor.execute(statement, [_array(each) if type(each) in (list, tuple) else each for each in values])
+    return cast("list[Row]", await cursor.fetchall())
 
 
 def _array(items: Sequence[str | int]) -> str:

@@ -283,6 +283,8 @@ def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:
         for number, each in enumerate(outcomes, 1)
         if type(each) is Succeed and (result := each.result)
     ]
+    if not rows:
+        return (None,) * 4  # NULL unnests to no row, and costs a driver less than an empty array.
     numbers, payloads, content_types, keeps = _columns(rows, 4)
     return _array(numbers), payloads, content_types, _array(keeps)
 
