@@ -65,7 +65,7 @@ class _ProducerThread(ClientThread[Producer]):
         self.has_answered = TimedEvent()
         """Set when it has stopped, and none of its records waits any more."""
         self.topics: set[str] = set()
-        """Those to which it has written."""
+        """The client has written to these topics."""
         self._unanswered = unanswered
         self._is_replaced = False
         fixed = {"batch.num.messages": 1} if is_alone else {}

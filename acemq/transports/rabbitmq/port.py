@@ -87,7 +87,7 @@ class _OpenTransport:
         self.subscriptions: set[Subscription] = set()
         self.exclusive_locks: dict[str, ExclusiveLock] = {}
         self.marker_watches: dict[str, MarkerWatch] = {}
-        """Those of `is_claimed`, by queue."""
+        """`is_claimed` keeps one watch for each queue."""
         self.unseen = UnseenDeliveries(self.publisher, self.reconnectors[-1], clock, capabilities_of)
         self.pullers = PullerPool(self.reconnectors[-1], self.topology, self.unseen)
         self.publisher_task: asyncio.Task[None] | None = None

@@ -40,7 +40,7 @@ class JobTransaction:
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
         self.notified: set[str] = set()
-        """Those of them for which a statement has notified the other processes."""
+        """A statement has already notified the other processes of these queues."""
         self.deaths: list[Death] = []
         """The deaths to announce after the commit."""
         self.late_signals: set[str] = set()

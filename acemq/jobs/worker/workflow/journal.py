@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NoReturn, TypedDict, TypeVar, Unpack
 
 import msgspec
 
+from acemq._util.aio import side_by_side
 from acemq.core.clock import Timer, sleep
 from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
 from acemq.jobs.formats.notes import Note, NoteKind, Stamp, notes_of
@@ -183,7 +184,8 @@ class Journal:
         """Store entries in any order. A database takes those that come together in one transaction."""
         names = list(entries)
         for first in range(0, len(names), MAX_CALLS_AT_ONCE):
-            await _together(self.write(name, entries[name]) for name in names[first : first + MAX_CALLS_AT_ONCE])
+            part = names[first : first + MAX_CALLS_AT_ONCE]
+            await side_by_side(lambda name: self.write(name, entries[name]), part, most=MAX_CALLS_AT_ONCE)
 
     def write_later(self, name: str, entry: EncodedResult) -> None:
         if name not in self.entries:
@@ -271,7 +273,7 @@ class Journal:
 
     async def ask_all(self, calls: Iterable[Callable[[JobStore], Awaitable[T]]]) -> list[T]:
         """Make calls at the same time, so that the store can send them together."""
-        return await _together(map(self.ask, calls))
+        return await side_by_side(self.ask, list(calls), most=MAX_CALLS_AT_ONCE)
 
     async def _repeat(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step.
@@ -329,16 +331,6 @@ class Journal:
         self.check_not_lost()
         if self._run.cancelled is not None:
             raise JobStoppedError(self._run.cancelled)
-
-
-async def _together(calls: Iterable[Awaitable[T]]) -> list[T]:
-    """Return the results of the calls, or raise the first error once all have ended."""
-    results: list[T] = []
-    for result in await asyncio.gather(*calls, return_exceptions=True):
-        if isinstance(result, BaseException):
-            raise result
-        results.append(result)
-    return results
 
 
 def _in_parts(notes: Sequence[Note]) -> Iterator[list[Note]]:
