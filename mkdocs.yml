@@ -9,6 +9,7 @@ exclude_docs: |
   /snippets/
   /reports/
   /screens/
+  /theme/
 
 not_in_nav: |
   /listings/
@@ -173,6 +174,7 @@ nav:
 
 theme:
   name: material
+  custom_dir: docs/theme
   font: false
   logo: assets/icon.svg
   favicon: assets/icon.svg
@@ -201,9 +203,6 @@ hooks:
 
 extra_css:
   - assets/site.css
-
-extra_javascript:
-  - assets/search.js
 
 plugins:
   - search:

@@ -99,8 +99,8 @@ def on_post_build(config: MkDocsConfig) -> None:
     glossary = (ROOT / "docs/reference/glossary.md").read_text(encoding="utf-8")
     for names, page, section in OTHER_NAMES.findall(glossary):
         entries[f"{page}/{section}"]["tags"] = names.split(", ")
-    fields = index["config"]["fields"]
-    fields["tags"] = fields["title"]  # With the theme's weight, one common word of a tag would beat each heading.
+    # The tables of these names would be a hit for nearly every query.
+    index["docs"] = [entry for place, entry in entries.items() if not place.startswith("reference/glossary/#")]
     file.write_text(json.dumps(index), encoding="utf-8")
 
 

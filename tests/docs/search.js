@@ -10,26 +10,28 @@ const read = (...names) => fs.readFileSync(path.join(site, ...names), "utf8");
 const scripts = path.join("assets", "javascripts", "workers");
 const script = fs.readdirSync(path.join(site, scripts)).find((name) => /^search.*\.js$/.test(name));
 
-let answered;
+let worker;
 const inside = {
   addEventListener: (_, listener) => (inside.listener = listener),
-  postMessage: (message) => answered(message),
+  postMessage: (data) => worker.dispatchEvent(new MessageEvent("message", { data })),
   console,
 };
 inside.self = inside;
 vm.runInNewContext(read(scripts, script), inside);
 
-class Worker {
+class Worker extends EventTarget {
   postMessage(data) {
     inside.listener({ data });
   }
 }
-vm.runInNewContext(read("assets", "search.js"), { Worker });
+const window = {};
+vm.runInNewContext(read("assets", "search.js"), { Worker, window });
+worker = new window.Worker();
 
 const ask = (message) =>
   new Promise((resolve) => {
-    answered = resolve;
-    new Worker().postMessage(message);
+    worker.addEventListener("message", ({ data }) => resolve(data), { once: true });
+    worker.postMessage(message);
   });
 
 async function main() {
