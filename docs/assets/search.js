@@ -62,14 +62,15 @@ function ranked(pages, query, sections) {
   const words = wordsOf(query);
   const found = pages.map((hits) => hits.map((hit) => strengths(words, sections.get(hit.location))));
   const counts = words.map((_, w) => found.flat().filter((section) => section[w]).length);
-  const rarity = counts.map((count) => Math.log(1 + sections.size / Math.sqrt(1 + count)));
+  const rarity = counts.map((count) => Math.sqrt(Math.log(1 + sections.size / (1 + count))));
   pages.forEach((hits, p) => {
     const ofPage = words.map((_, w) => Math.log(1 + sum(found[p].map((section) => section[w]))));
     hits.forEach((hit, s) => {
       const points = sum(found[p][s].map((own, w) => rarity[w] * (own + 0.6 * ofPage[w])));
       const isTop = !hit.location.includes("#");
       hit.score &&= points * weightOf(hit.location, query) * (isTop ? 1.2 : 1); // 0 marks a title that is no hit
-      hit.tags = hit.tags?.filter((tag) => tag.includes("<mark>"));
+      const marked = hit.tags?.filter((tag) => tag.includes("<mark>"));
+      hit.tags = marked?.length ? marked : undefined;
     });
     hits.sort((a, b) => b.score - a.score);
   });
@@ -82,18 +83,21 @@ const RESULT = 3;
 
 // docs/theme/main.html loads this before the theme makes its worker, so our listener gets each result first.
 window.Worker = class extends Worker {
+  #docs;
   #sections;
   #query;
 
   constructor(...args) {
     super(...args);
     this.addEventListener("message", ({ data: { type, data } }) => {
-      if (type === RESULT) data.items = ranked(data.items, this.#query, this.#sections);
+      if (type !== RESULT || !data.items.length) return;
+      this.#sections ??= new Map(this.#docs.map((doc) => [doc.location, sectionOf(doc)])); // too slow for each page load
+      data.items = ranked(data.items, this.#query, this.#sections);
     });
   }
 
   postMessage({ type, data }) {
-    if (type === SETUP) this.#sections = new Map(data.docs.map((doc) => [doc.location, sectionOf(doc)]));
+    if (type === SETUP) this.#docs = data.docs;
     if (type === QUERY) this.#query = data;
     super.postMessage({ type, data: type === QUERY ? widened(data) : data });
   }
