@@ -52,7 +52,7 @@ def begins_at_first_write(connection: Connection) -> bool:
 
 def may_lose_savepoint(connection: Connection) -> bool:
     """Whether a savepoint that begins now would be outside of the transaction, so that its release would commit."""
-    return KEEPS_SAVEPOINTS not in connection.info and begins_at_first_write(connection)
+    return begins_at_first_write(connection) and KEEPS_SAVEPOINTS not in connection.info
 
 
 def _begins_by_itself(connection: Any) -> bool:

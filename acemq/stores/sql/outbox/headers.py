@@ -23,7 +23,7 @@ def decode_headers(text: str) -> dict[str, HeaderValue]:
     """Raises `ValueError` for what another program has written otherwise."""
     headers = json.loads(text)
     try:
-        return {name: _decode(plain) for name, plain in headers.items()}
+        return {name: each if type(each) in (str, int) else _decode(each) for name, each in headers.items()}
     except (AttributeError, TypeError, ValueError, OverflowError) as error:
         raise ValueError('not a JSON object whose nested ones are written as {"$map": {…}}') from error
 

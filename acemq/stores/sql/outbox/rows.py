@@ -9,13 +9,9 @@ from msgspec.structs import replace
 from sqlalchemy import Row
 
 from acemq.core.envelope import from_millis, to_millis
-from acemq.stores import (
-    OutboxRecord,
-)
+from acemq.stores import OutboxRecord
 from acemq.stores.sql.outbox.headers import decode_headers
-from acemq.stores.sql.outbox.statements import (
-    DELAYED,
-)
+from acemq.stores.sql.outbox.statements import DELAYED
 
 _NO_TIME = from_millis(0)
 
@@ -38,12 +34,12 @@ def read_record(row: Row[Any]) -> tuple[OutboxRecord, list[str]]:
         exchange=read("exchange_name", _decode_text, repr(row.exchange_name)),
         routing_key=read("routing_key", _decode_text, repr(row.routing_key)),
         body=bytes(row.body),
-        content_type=read("content_type", _text_or_none, None),
+        content_type=read("content_type", _decode_text, None),
         headers=read("headers", lambda stored: decode_headers(_decode_text(stored)), {}),
-        key=read("order_key", _text_or_none, None),
+        key=read("order_key", _decode_text, None),
         created_at=read("created_at", from_millis, _NO_TIME),
         attempts=row.attempts,
-        last_error=read("last_error", _text_or_none, None),
+        last_error=read("last_error", _decode_text, None),
     )
     if (marked := to_millis(record.created_at)) >= DELAYED:
         due_at = from_millis(marked - DELAYED)
@@ -51,9 +47,6 @@ def read_record(row: Row[Any]) -> tuple[OutboxRecord, list[str]]:
     return record, faults
 
 
-def _decode_text(stored: str | bytes) -> str:
+def _decode_text(stored: Any) -> Any:
+    """Return text, or `None` for NULL. A driver can give the text as bytes."""
     return stored.decode() if isinstance(stored, bytes) else stored
-
-
-def _text_or_none(stored: str | bytes | None) -> str | None:
-    return None if stored is None else _decode_text(stored)
