@@ -18,7 +18,8 @@ class ClaimTransaction:
     def __init__(self, session: Session, handler: str) -> None:
         self._session, self._handler = session, handler
         self.connection = writing_connection(session)
-        self._transaction = session.get_transaction()
+        self._transaction = transaction = session.get_transaction()
+        self._has_begin_block = transaction is not None and transaction.origin is SessionTransactionOrigin.BEGIN
         self._may_commit = False
         self._has_tried_commit = False
         self._is_committed = False
@@ -84,10 +85,6 @@ class ClaimTransaction:
     @property
     def _is_current(self) -> bool:
         return self._session.get_transaction() is self._transaction
-
-    @property
-    def _has_begin_block(self) -> bool:
-        return self._transaction is not None and self._transaction.origin is SessionTransactionOrigin.BEGIN
 
     def before_commit(self, session: Session) -> None:
         if not session.in_nested_transaction():

@@ -230,9 +230,12 @@ class MySqlSession(msgspec.Struct, frozen=True):
     database: str | None = None
 
 
+_WITH_DEFAULTS = nullcontext(MySqlSession())
+
+
 def short_lock_waits(connection: Connection, kind: str) -> AbstractContextManager[MySqlSession]:
     """Let MySQL wait one second at most for a lock."""
-    return _short_lock_waits(connection) if kind == "mysql" else nullcontext(MySqlSession())
+    return _short_lock_waits(connection) if kind == "mysql" else _WITH_DEFAULTS
 
 
 @contextmanager
