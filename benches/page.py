@@ -112,9 +112,10 @@ def where(*suites: Results) -> str:
     def each(texts: Iterable[object], separator: str = " or ") -> str:
         return separator.join(dict.fromkeys(str(text) for text in texts if text))
 
-    dates = each(suite.date for suite in suites)
-    commits = each(f"`{suite.commit}`" for suite in suites if suite.commit)
-    rounds = each(len({run.round for run in suite.runs}) for suite in suites)
+    dates = each(sorted(suite.date for suite in suites))
+    commits = each((f"`{suite.commit}`" for suite in suites if suite.commit), ", ")
+    counts = [len({run.round for run in suite.runs}) for suite in suites]
+    rounds = each((min(counts), max(counts)), " to ")
     servers = each((server for suite in suites for server in (suite.machine.broker or "").split(", ")), ", ")
     programs = each((servers, each(suite.machine.python for suite in suites)), " and ")
     hardware = each(f"{suite.machine.cpus} processors ({suite.machine.system})" for suite in suites)
