@@ -126,7 +126,8 @@ async def _fault_entry(
     sample = await store.get(fault.sample)
     if sample is not None:
         listed.add((sample.task, fault.error_type or ""))
-    task = "" if sample is None else f" in {sample.task}"
+    # Several tasks can share a fault, as do those whose dependency has failed.
+    task = "" if sample is None else f"{' in' if fault.count == 1 else ', as in'} {sample.task}"
     detail = f"{'at least ' if is_cut else ''}{fault.count:,} with {quoted(fault.error_type or fault.reason)}{task}"
     step = step_for_fault(fault)
     return Entry("job store", "dead jobs", fault.fault, detail, step, max(now - fault.last, timedelta()))

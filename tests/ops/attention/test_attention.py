@@ -66,6 +66,19 @@ async def test_many_cancelled_jobs_hide_no_failure_of_the_last_day(fleet, monkey
     assert await entries(jobs=jobs) == ()
 
 
+async def test_a_fault_of_several_jobs_names_one_task_only_as_an_example(fleet):
+    jobs, _ = fleet.program()
+
+    async def fail():
+        raise FatalError("no")
+
+    for name in ("download", "upload"):
+        await jobs.task(name)(fail).enqueue()
+    await fleet.stop(await fleet.work(jobs))
+    (entry,) = await entries(jobs=jobs)
+    assert entry.detail in ("2 with FatalError, as in download", "2 with FatalError, as in upload")
+
+
 @pytest.mark.full
 @EVERY_STORE
 @pytest.mark.parametrize("where", [{}, {"node": "web-1", "scope": Scope.NODE}], ids=["cluster", "node"])
