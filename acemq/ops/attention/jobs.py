@@ -126,8 +126,9 @@ async def _fault_entry(
     sample = await store.get(fault.sample)
     if sample is not None:
         listed.add((sample.task, fault.error_type or ""))
-    # Several tasks can share a fault, as do those whose dependency has failed.
-    task = "" if sample is None else f"{' in' if fault.count == 1 else ', as in'} {sample.task}"
+    task = "" if sample is None else f" in {sample.task}"
+    if fault.reason is DeadReason.DEPENDENCY:
+        task = " from a dependency"  # This fault is the same for all tasks.
     detail = f"{'at least ' if is_cut else ''}{fault.count:,} with {quoted(fault.error_type or fault.reason)}{task}"
     step = step_for_fault(fault)
     return Entry("job store", "dead jobs", fault.fault, detail, step, max(now - fault.last, timedelta()))

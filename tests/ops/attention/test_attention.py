@@ -66,17 +66,22 @@ async def test_many_cancelled_jobs_hide_no_failure_of_the_last_day(fleet, monkey
     assert await entries(jobs=jobs) == ()
 
 
-async def test_a_fault_of_several_jobs_names_one_task_only_as_an_example(fleet):
-    jobs, _ = fleet.program()
+async def test_jobs_that_died_with_their_dependency_are_not_ascribed_to_one_task(fleet):
+    jobs, note = fleet.program()
 
+    @jobs.task("fail")
     async def fail():
         raise FatalError("no")
 
-    for name in ("download", "upload"):
-        await jobs.task(name)(fail).enqueue()
+    @jobs.task("report")
+    async def report(): ...
+
+    needed = await fail.enqueue()
+    for task in (note, report):
+        await task.options(after=[needed]).enqueue()
     await fleet.stop(await fleet.work(jobs))
-    (entry,) = await entries(jobs=jobs)
-    assert entry.detail in ("2 with FatalError, as in download", "2 with FatalError, as in upload")
+    details = {each.detail for each in await entries(jobs=jobs)}
+    assert details == {"1 with FatalError in fail", "2 with JobFailedError from a dependency"}
 
 
 @pytest.mark.full
