@@ -250,8 +250,10 @@ class Enqueuer:
         joined = None
         watcher = DIRECT_CALL_WATCHER.get()  # Each run under `once` has one, so other calls need no second look-up.
         if watcher is not None and (joined := transaction_on(self.runtime.store_loop)) is None:
+            # A store without transactions cannot join, and a step that runs again gives each call its earlier id.
+            has_ids = IDS_OF_STEP.get() is not None and not self.runtime.store.capabilities.transactional
             for call in calls:
-                if call.options.dedupe is None:
+                if call.options.dedupe is None and not has_ids:
                     watcher.before_enqueue(call.task)
         with self._span(calls[0]):
             jobs = self._jobs(calls)

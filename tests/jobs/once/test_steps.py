@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Ack, Depends, LoopError, RetryPolicy, TopologyError, UnitOfWork
+from acemq import Ack, Depends, LoopError, MemoryJobStore, RetryPolicy, TopologyError, UnitOfWork
 from acemq.jobs import BlockingJobs, JobContext, Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs.databases import execute
@@ -53,6 +53,29 @@ async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(sho
     assert await shop.handle.result() == "A"
     assert (shop.entries(), shop.count("acemq_outbox"), shop.count("acemq_jobs")) == (["a"], 1, 3)
     assert [*shop.calls, await shop.jobs.signal(waiting.id, "paid")] == [True, True, False]
+
+
+@pytest.mark.short(1)
+@on_servers
+@as_step_or_task
+async def test_only_a_step_may_enqueue_into_a_store_without_transactions(shop, role):
+    fail, mails = failing_once(), Jobs(MemoryJobStore())
+    receipt = mails.task("receipt")(lambda: None)
+
+    async def book(label: str, unit: UnitOfWork = Depends()) -> str:
+        await unit.session.execute(entry(label))
+        shop.calls.append((await receipt.enqueue()).id)
+        fail()
+        return "A"
+
+    async with mails:
+        job = await shop.run(task_of(shop.jobs, shop.app.once()(book), role), "a")
+    if role == "task":
+        assert "each attempt would add a job" in job.last_error
+        assert (shop.entries(), shop.calls) == ([], [])
+    else:
+        first, second = shop.calls
+        assert (shop.entries(), second) == (["a"], first)
 
 
 @on_each_database
