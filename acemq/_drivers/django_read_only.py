@@ -49,10 +49,12 @@ class ReadOnlySavepoint:
 
     def _send(self, statement: str) -> Exception | None:
         """A cursor of the driver keeps the statement from the program's wrappers, and from its counts of queries."""
+        # The server cannot prepare several commands. psycopg2 never tries, and has no such option.
+        options = {"prepare": False} if hasattr(self._connection, "prepare_threshold") else {}
 
         def execute() -> None:
             with closing(self._connection.cursor()) as cursor:
-                cursor.execute(statement)
+                cursor.execute(statement, **options)
 
         try:
             if (watch := watches.get(self._database.alias)) is None:

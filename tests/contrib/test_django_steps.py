@@ -106,6 +106,16 @@ def test_a_step_is_recorded_although_its_block_is_aborted_or_lost(postgres_url):
     run(postgres_url, "from depot import step_queries; step_queries.check_broken_blocks(work)")
 
 
+@pytest.mark.full
+def test_a_step_reads_in_a_block_if_the_driver_prepares_each_statement(postgres_url):
+    program = """from django.db import connection
+from depot import step_queries
+connection.close()
+connection.settings_dict["OPTIONS"] |= {"server_side_binding": True, "prepare_threshold": 0}
+step_queries.check(work)"""
+    run(postgres_url, program)
+
+
 IN_ANOTHER_DATABASE = """
 from django.core.management import call_command
 from django.db import connections, transaction
