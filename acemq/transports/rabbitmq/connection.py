@@ -20,6 +20,7 @@ from urllib.parse import quote
 import aiormq
 
 from acemq._util.aio import mark_as_read, run_in_own_thread
+from acemq.core.message import CURRENT
 from acemq.core.reasons import failure_text, no_answer
 from acemq.core.security import Credentials, redact_user, refused_certificate
 from acemq.core.transport import AccessDenied, LostBy, NotConnected, TransportError
@@ -129,7 +130,12 @@ class AmqpConnection:
         """Open a channel whose frames go to `handler`. A cancelled call leaves no channel behind."""
         number = self._free_channel_number()
         opening = self._driver.channel(channel_number=number, publisher_confirms=confirms)
-        channel = cast("aiormq.Channel", await self.call(opening))
+        # The channel's task outlasts a handler that opens it, so a stop must not take it for one of that handler.
+        token = CURRENT.set(None)
+        try:
+            channel = cast("aiormq.Channel", await self.call(opening))
+        finally:
+            CURRENT.reset(token)
         if handler is not None:
             self.protocol.attach(channel.number, handler)
         return channel

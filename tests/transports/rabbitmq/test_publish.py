@@ -9,7 +9,9 @@ from datetime import timedelta
 
 import pytest
 
+from acemq.cli.run.lifetime import HandlerTasks
 from acemq.core.headers import Headers
+from acemq.core.message import CURRENT
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     ApplyMode,
@@ -326,3 +328,13 @@ async def test_a_number_that_is_not_finite_is_refused_and_costs_nobody_the_link(
     results = await send(one, outgoing(queue), outgoing(queue, headers={"n": value}), outgoing(queue))
     assert [result.outcome for result in results] == [Published.ROUTED, Published.REFUSED, Published.ROUTED]
     assert one.state.generation == 1
+
+
+async def test_a_stop_does_not_wait_for_the_channel_of_a_handlers_first_copy(open_transport: OpenTransport) -> None:
+    """A scheduler's handler opens it, when the first delayed message for an exchange is due."""
+    broker, tasks = await open_transport(), HandlerTasks(asyncio.get_running_loop())
+    token = CURRENT.set(object())
+    (answer,) = await send(broker, outgoing("nowhere", exchange="amq.topic", is_copy=True))
+    CURRENT.reset(token)
+    assert answer.outcome is Published.UNROUTABLE
+    assert not tasks.running()
