@@ -2,8 +2,9 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, make_dataclass
-from datetime import date
+from datetime import date, datetime
 from typing import Annotated, Any, Literal
+from zoneinfo import ZoneInfo
 
 import msgspec
 import pytest
@@ -157,6 +158,16 @@ async def test_a_publisher_only_warns_because_consumers_may_read_the_subclass(mq
 
     await mq.publisher(exchange, "urgent", Placed).publish(Urgent(1), mandatory=False)
     assert "is of class Urgent, and would arrive as Placed" in caplog.text
+
+
+async def test_the_warning_of_a_lost_zone_names_the_payload_class(mq, caplog):
+    @dataclass
+    class Visit:
+        at: datetime
+
+    visit = Visit(datetime(2027, 7, 1, tzinfo=ZoneInfo("Europe/Stockholm")))
+    await mq.publisher("", "q", Visit).publish(visit)
+    assert "a datetime in `Visit` arrives with a fixed offset" in caplog.text
 
 
 class Invoice(BaseModel):
