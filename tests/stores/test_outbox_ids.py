@@ -52,6 +52,7 @@ async def check_second_sends(store, bind):
             *("written", "skipped", "skipped", "refused")
         ]
         assert await send("later", 2, delay=60) == "refused"
+        assert [await send("moved", 1, delay=each) for each in (3600, 3590, 600)] == ["written", "skipped", "refused"]
 
 
 @EACH
@@ -59,7 +60,7 @@ async def test_a_repeat_is_skipped_other_work_is_refused_and_the_transaction_goe
     store = await place.outbox()
     async with place.session() as session, session.begin():
         await check_second_sends(store, lambda outbox: outbox.bind(session))
-    assert await store.pending_count() == 6
+    assert await store.pending_count() == 7
 
 
 async def test_the_store_in_memory_does_the_same():

@@ -24,6 +24,7 @@ from acemq.stores import (
 from acemq.stores.memory.clock import DEFAULT_CLOCK
 from acemq.stores.outbox import (
     DISCARDED,
+    DUE_TOLERANCE,
     UNCONFIRMED,
     check_max_attempts,
     id_taken_error,
@@ -291,5 +292,8 @@ def _by_age(row: _OutboxRow) -> tuple[datetime, str]:
 
 def _is_same_message(new: OutboxRecord, known: OutboxRecord) -> bool:
     """A record that has become due has its due time in `created_at`."""
-    is_due_alike = new.due_at in (None, known.created_at) if known.due_at is None else new.due_at is not None
+    if known.due_at is None:
+        is_due_alike = new.due_at in (None, known.created_at)
+    else:
+        is_due_alike = new.due_at is not None and known.due_at <= new.due_at + DUE_TOLERANCE
     return is_due_alike and (is_opaque(new.body) or is_same_payload(new.body, known.body))

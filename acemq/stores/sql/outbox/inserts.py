@@ -17,6 +17,7 @@ PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`,
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 from functools import lru_cache, partial
 from itertools import pairwise
 from typing import NamedTuple
@@ -29,6 +30,7 @@ from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.notifying import notifying
 from acemq.core.topology.names import ordered_queue_of
 from acemq.stores import OutboxRecord
+from acemq.stores.outbox import DUE_TOLERANCE
 from acemq.stores.sql.outbox.statements import DELAYED, TEXT_PARAMETERS, typed_statement
 from acemq.stores.sql.store_engine import quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
@@ -200,9 +202,10 @@ class OutboxInserts:
     def _read_alike(self, *, is_delayed: bool, is_latest: bool) -> TextClause:
         """Return the query for the body of a record with this id, destination, key and due time.
 
-        While a delayed record waits, any delay counts as the same, because that of a repeat ends later.
+        While a delayed record waits, any later due time counts as the same, because a repeat has one.
         """
+        waits = f"created_at BETWEEN {DELAYED} AND :created_at + {DUE_TOLERANCE // timedelta(milliseconds=1)}"
         # A record that has become due has its due time in `created_at`.
-        time = f"(created_at >= {DELAYED} OR created_at = :due_at)" if is_delayed else f"created_at < {DELAYED}"
+        time = f"({waits} OR created_at = :due_at)" if is_delayed else f"created_at < {DELAYED}"
         lock = self._latest if is_latest else ""
         return self._sql(f"{self._body_with_id} AND {self._is_same_target()} AND {time}{lock}")
