@@ -69,6 +69,13 @@ def bank(database, request, tmp_path):
     return Bank(new_database(request, database), tmp_path)
 
 
+@pytest.mark.parametrize("database", ["postgresql"])
+def test_the_harness_of_the_manual_runs_on_a_server_and_warns_of_nothing(bank):
+    output = bank.manage("test", "bank", "--noinput")
+    assert "Ran 2 tests" in output
+    assert "held keys" not in output
+
+
 @pytest.mark.parametrize("database", DATABASES)
 def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     bank.manage("migrate", "--run-syncdb")

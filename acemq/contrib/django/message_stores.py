@@ -210,6 +210,10 @@ class DjangoHeld(DjangoStore[DbHeldStore]):
         """A test has no other build whose keys it would have to look for."""
         return not is_testing() and await self.table_owner.exists()
 
+    async def keys_if_readable(self, *args: Any) -> Any:
+        """Each ordered queue asks this. A test has given its connection to the store only if one has `hold_keys`."""
+        return None if is_testing() and self._of_test is None else await self._call("keys_if_readable", *args)
+
     def lookup_on(self, *args: Any) -> Lookup:
         return self._writer.lookup_on(*args)
 

@@ -16,7 +16,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import QueuePool, SingletonThreadPool, StaticPool
 
-from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
+from acemq._drivers.sql.borrowed_connection import borrow, connection_behind, is_borrowed
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, drop_idle, retry_transaction, run_transaction
 from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
@@ -80,7 +80,8 @@ class StoreEngine:
         self.engine = self._given = engine
         self._file = PooledFile(engine) if self.kind == "sqlite" else None
         self._own_file: PooledFile | None = None
-        self._gate = self._gate_of_given = PoolGate() if takes_turns and not self._file else None
+        has_pool = not self._file and not is_borrowed(self.sync_engine)
+        self._gate = self._gate_of_given = PoolGate() if takes_turns and has_pool else None
         self._kept: KeptConnection | None = None
         self._spare = engine
         self._spare_users = 0
