@@ -16,6 +16,7 @@ from contextlib import contextmanager, suppress
 
 from acemq._util.aio.exit_hooks import before_pools_close
 from acemq._util.aio.forks import never_finalize
+from acemq._util.aio.greenlets import block_real_thread
 
 _EXIT_WAIT_SECONDS = 2.0
 """For all threads together. A login takes a second to give up."""
@@ -35,7 +36,8 @@ def stopped_at_exit(stop: Callable[[], None]) -> Generator[threading.Event]:
     _busy[is_safe] = stop
     try:
         if PROGRAM_HAS_ENDED.is_set():
-            _wait_for_ever(is_safe)
+            is_safe.set()
+            threading.Event().wait()
         yield is_safe
     finally:
         _busy.pop(is_safe, None)
@@ -48,7 +50,8 @@ def paused_at_exit(loop: asyncio.AbstractEventLoop) -> Generator[None]:
 
     def stand_still() -> None:
         never_finalize(asyncio.all_tasks())  # Python would collect those that wait, and complain of each.
-        _wait_for_ever(is_safe)
+        is_safe.set()
+        block_real_thread()
 
     def pause() -> None:
         with suppress(RuntimeError):  # The loop is closed.
@@ -56,11 +59,6 @@ def paused_at_exit(loop: asyncio.AbstractEventLoop) -> Generator[None]:
 
     with stopped_at_exit(pause) as is_safe:
         yield
-
-
-def _wait_for_ever(is_safe: threading.Event) -> None:
-    is_safe.set()
-    threading.Event().wait()
 
 
 def _stop_all() -> None:

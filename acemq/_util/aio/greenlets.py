@@ -31,6 +31,15 @@ def expecting_real_threads() -> AbstractContextManager[object]:
     return nullcontext()
 
 
+def block_real_thread() -> None:
+    """Wait for ever. A wait of gevent would run its loop in this thread, while the exit frees that loop's memory."""
+    new_lock = (
+        sys.modules["gevent.monkey"].get_original("_thread", "allocate_lock") if _has_greenlets() else threading.Lock
+    )
+    with (lock := new_lock()):
+        lock.acquire()
+
+
 def _has_greenlets() -> bool:
     monkey = sys.modules.get("gevent.monkey")
     return monkey is not None and bool(monkey.is_module_patched("threading"))
