@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, cast
@@ -25,7 +25,7 @@ _SCOPED_SESSIONS = {"sqlalchemy.async_scoped_session", "sqlalchemy.scoped_sessio
 
 def given_to(call: Callable[[], object]) -> list[object]:
     """Return the objects that the call leads to."""
-    inputs: list[Any] = list(_inputs_of(call, _INPUT_DEPTH))
+    inputs: list[Any] = _with_hashable_class(_inputs_of(call, _INPUT_DEPTH))
     inputs += [each.connection for each in inputs if _is_psycopg2_cursor(each)]
     return [*inputs, *connections_in(inputs)]
 
@@ -34,8 +34,15 @@ def passed_to(call: Callable[[], object]) -> list[object]:
     """Return the arguments of the call, and the object whose method it calls, unless they are constants."""
     if not isinstance(call, partial):
         return []
-    passed: list[Any] = [*call.args, *call.keywords.values(), getattr(call.func, "__self__", None)]
+    passed: list[Any] = _with_hashable_class(
+        [*call.args, *call.keywords.values(), getattr(call.func, "__self__", None)]
+    )
     return [each.connection if _is_psycopg2_cursor(each) else each for each in passed if not is_constant(each)]
+
+
+def _with_hashable_class(values: Iterable[object]) -> list[object]:
+    """Classes are looked up in caches. One whose metaclass refuses a hash is no session or connection."""
+    return [each for each in values if isinstance(cast("object", type(each)), Hashable)]
 
 
 def _is_psycopg2_cursor(value: object) -> bool:
@@ -55,8 +62,7 @@ def connections_in(level: Sequence[object]) -> list[object]:
     """Return the sessions and connections among the values and their attributes."""
     found: dict[int, object] = {}
     for _ in range(_ATTRIBUTE_DEPTH):
-        level = [each for each in level if isinstance(cast("object", type(each)), Hashable)]  # For the caches.
-        level = [*map(_without_scope, level)]
+        level = [*map(_without_scope, _with_hashable_class(level))]
         found |= {id(each): each for each in level if is_connection(each) or is_mysql_connection(each)}
         owners = [each for each in level if not (id(each) in found or keeps_no_work(each))]
         level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
