@@ -22,7 +22,7 @@ async def _decline(*_):
 
 
 _FAULTS = {
-    "handler is charged": (13, (outages, "full_disk_in", lambda _: None), ["handler_attempts", "healthy_messages"]),
+    "handler is charged": (1, (outages, "full_disk_in", lambda _: None), ["handler_attempts", "healthy_messages"]),
     "record is charged": (15, (publisher, "is_outage", lambda _: False), ["outbox_records"]),
     "not declared": (13, (LostQueues, "_restore", _decline), ["queues_return", "work_goes_on"]),
     "not reported": (13, (LostQueues, "_note_loss", lambda *_, obstacle: None), ["losses_are_reported"]),

@@ -132,11 +132,12 @@ def replays_are_exact(scenario, history):
         read = [each for each in history.deliveries if each.queue == replay.source and each.ended >= replay.began]
         read = [each for each in read if each.began <= replay.ended]
         own = [each for each in read if each.process == replay.process and each.began >= replay.began]
-        moved = []
+        moved, sent_at = [], []
         for delivery in [each for each in own if each.end == "acknowledged"]:
-            queues = {each.queue for each in history.copies_of(delivery.label, delivery.began, delivery.ended)}
-            if replay.source.rpartition(".")[0] in queues:
+            queues = {each.queue: each.at for each in history.copies_of(delivery.label, delivery.began, delivery.ended)}
+            if (target := replay.source.rpartition(".")[0]) in queues:
                 moved.append(delivery)
+                sent_at.append(queues[target])
             elif replay.source not in queues:  # a copy in the source sets a count back
                 yield f"{what} has not put {delivery.label} into its queue"
         selected = [label for label in replay.waiting if scenario.send_of(label).is_selected_by(asked.selects)]
@@ -145,9 +146,9 @@ def replays_are_exact(scenario, history):
         most = 0 if asked.is_dry else min(asked.most or inf, len(replay.waiting) + len(arrived))
         if len(moved) > most or not all(scenario.send_of(each.label).is_selected_by(asked.selects) for each in moved):
             yield f"{what} has moved {[each.label for each in moved]}"
-        for one, other in pairwise(moved):
-            if asked.has_rate and other.began - one.began < asked.seconds - SLACK_SECONDS:
-                yield f"{what} exceeds its rate at {other.began:.3f}"
+        for one, other in pairwise(sent_at):  # It may read ahead, so only its sends show the rate.
+            if asked.has_rate and other - one < asked.seconds - SLACK_SECONDS:
+                yield f"{what} exceeds its rate at {other:.3f}"
         if replay.replayed is None or replay.has_failed:
             if facts.is_calm(history, replay.began, replay.ended):
                 yield f"{what} has failed without a cause"
