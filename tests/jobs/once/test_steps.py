@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
 from acemq import Ack, Depends, LoopError, MemoryJobStore, RetryPolicy, TopologyError, UnitOfWork
-from acemq.jobs import BlockingJobs, JobContext, Jobs
+from acemq.jobs import BlockingJobs, Dedupe, JobContext, Jobs, Until
 from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs.databases import execute
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
@@ -72,6 +72,28 @@ async def test_only_a_step_may_enqueue_into_a_store_without_transactions(shop, r
         job = await shop.run(task_of(shop.jobs, shop.app.once()(book), role), "a")
     if role == "task":
         assert "each attempt would add a job" in job.last_error
+        assert (shop.entries(), shop.calls) == ([], [])
+    else:
+        first, second = shop.calls
+        assert (shop.entries(), second) == (["a"], first)
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("dedupe", [None, Dedupe("receipt", until=Until.DONE)])
+async def test_a_step_on_sqlite_enqueues_into_another_store_only_with_a_dedupe_key(shop, dedupe):
+    fail, mails = failing_once(), Jobs(MemoryJobStore())
+    receipt = mails.task("receipt")(lambda: None).options(dedupe=dedupe)
+
+    async def book(label: str, unit: UnitOfWork = Depends()) -> str:
+        await unit.session.execute(entry(label))
+        shop.calls.append((await receipt.enqueue()).id)
+        fail()
+        return "A"
+
+    async with mails:
+        job = await shop.run(task_of(shop.jobs, shop.app.once()(book), "step"), "a")
+    if dedupe is None:
+        assert "a dedupe key for a job in Redis" in job.last_error
         assert (shop.entries(), shop.calls) == ([], [])
     else:
         first, second = shop.calls
