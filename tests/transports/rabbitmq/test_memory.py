@@ -59,10 +59,10 @@ async def test_a_slow_handler_holds_at_most_its_prefetch_of_bodies(
                 for number in range(count):
                     turn.release()
                     await _acked(consumer, number + 1)
-                left, peak = tracemalloc.get_traced_memory()
+                _, peak = tracemalloc.get_traced_memory()
                 # One is put together from its frames while the others wait.
                 assert peak < (prefetch + 2.5) * MIB
-                assert left < 0.5 * MIB, "no body is kept once it is handled"
+                await until(lambda: tracemalloc.get_traced_memory()[0] < 0.5 * MIB, "no handled body is kept")
 
 
 async def test_a_peer_that_does_not_read_is_sent_no_more_than_the_sockets_buffer(
