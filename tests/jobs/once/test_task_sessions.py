@@ -4,7 +4,7 @@ import asyncio
 from functools import cached_property
 
 import pytest
-from sqlalchemy.ext.asyncio import async_scoped_session
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, scoped_session, sessionmaker
 
 from acemq import Depends
@@ -78,6 +78,26 @@ async def test_a_step_with_once_may_write_beside_the_session_of_its_task(shop):
         await session.execute(entry("task"))
 
     assert ((await shop.run(flow)).state, shop.entries()) == ("succeeded", ["step", "task"])
+
+
+@pytest.mark.parametrize("is_dependency", [False, True])
+async def test_a_step_with_once_is_refused_for_a_write_in_a_second_session_that_it_was_passed(shop, is_dependency):
+    @shop.app.once()
+    async def book(of_task, session: AsyncSession = shop.session) -> None:
+        of_task.add(Entry(label="lost"))
+
+    @shop.jobs.task("injected")
+    async def with_dependency(job: JobContext, session=shop.session) -> None:
+        await job.step("book", book, session)
+
+    @shop.jobs.task("opened")
+    async def with_block(job: JobContext) -> None:
+        async with shop.sessions.begin() as session:
+            await job.step("book", book, session)
+
+    job = await shop.run(with_dependency if is_dependency else with_block)
+    assert (job.state, shop.entries()) == ("dead", [])
+    assert "write through the session that once() gives the step" in job.last_error
 
 
 @on_each_database
