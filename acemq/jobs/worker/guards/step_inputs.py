@@ -61,11 +61,13 @@ def _inputs_of(value: object, depth: int) -> Iterator[object]:
 def connections_in(level: Sequence[object]) -> list[object]:
     """Return the sessions and connections among the values and their attributes."""
     found: dict[int, object] = {}
-    for _ in range(_ATTRIBUTE_DEPTH):
-        level = [*map(_without_scope, _with_hashable_class(level))]
+    for depth in range(_ATTRIBUTE_DEPTH):
+        if depth:
+            owners = [each for each in level if not (id(each) in found or keeps_no_work(each))]
+            level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
+        distinct = {id(each): each for each in level}.values()
+        level = [_without_scope(each) for each in _with_hashable_class(distinct) if not is_constant(each)]
         found |= {id(each): each for each in level if is_connection(each) or is_mysql_connection(each)}
-        owners = [each for each in level if not (id(each) in found or keeps_no_work(each))]
-        level = [each for owner in owners for each in attributes_of(owner)][:MAX_PARTS]
     return list(found.values())
 
 
