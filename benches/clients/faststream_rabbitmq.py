@@ -51,6 +51,11 @@ async def fill(task: Task) -> Figures:
 
 
 async def consume(task: Task) -> Figures:
+    """FastStream does not handle the waiting messages that arrive before its start has returned."""
+    return await receive(msgspec.structs.replace(task, count=task.count - task.prefetch))
+
+
+async def receive(task: Task) -> Figures:
     meter = meter_of(task)
     broker = _broker(task)
 
@@ -68,4 +73,4 @@ async def consume(task: Task) -> Figures:
 
 if __name__ == "__main__":
     logging.disable(logging.CRITICAL)
-    serve({"publish": publish, "fill": fill, "consume": consume, "receive": consume})
+    serve({"publish": publish, "fill": fill, "consume": consume, "receive": receive})
