@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from acemq import (
     App,
+    ConfigurationError,
     DbIdempotencyStore,
     DbJobStore,
     DbOutboxStore,
@@ -97,6 +98,11 @@ async def test_a_session_that_has_switched_to_the_schema_of_a_tenant(place, has_
             yield session
 
     await serve_an_order(place, get_session, has_copies=has_copies)
+
+
+def test_an_outbox_refuses_a_colon_in_the_name_of_its_database():
+    with pytest.raises(ConfigurationError, match="has a colon"):
+        DbOutboxStore("mysql://amy@localhost/shop:1")
 
 
 @pytest.mark.full

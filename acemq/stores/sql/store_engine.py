@@ -268,6 +268,11 @@ def check_identifier(what: str, name: str) -> str:
 
 def quoted_name(table: Table, dialect: Any, schema: str | None = None) -> str:
     """`schema`: applies if the table has none."""
+    if schema and ":" in schema:
+        raise ConfigurationError(
+            "the name of the database or schema has a colon, which SQLAlchemy would read as a parameter; "
+            "use a name without one"
+        )
     preparer = dialect.identifier_preparer
     name: str = preparer.format_table(table)
     return f"{preparer.quote_schema(schema)}.{name}" if schema and not table.schema else name
