@@ -6,7 +6,7 @@ checks the values of a plain type only until one has passed.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, get_args, get_origin
 
@@ -88,7 +88,7 @@ class ReadBack:
         """The classes of the queues that have a handler in the connection's `App`."""
         self.settled: set[type] = set()
         """Classes that need no further check if their destination declares nothing."""
-        self._readings: dict[Hashable, _Reading] = {}
+        self._readings: dict[tuple[type, int, str, tuple[ChangeKind, ...]], _Reading] = {}
 
     def declared_for(self, exchange: str, routing_key: str, payload: object) -> DeclaredClasses | None:
         """Return the classes of a queue that is given by its name, if the payload is an object of one of them."""

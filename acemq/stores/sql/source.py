@@ -57,7 +57,7 @@ class EngineSource:
             with making_engine(url):
                 self._engine = create_async_engine(url) if url.get_dialect().is_async else sa.create_engine(url)
         else:
-            listen = self.options["listen"]
+            listen = bool(self.options["listen"])
             login = Login(address if listen else for_pooler(address, tls), tls, credentials)
             self._engine = login.engine(keeps_session=listen)
 

@@ -144,7 +144,8 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     async def _inspect(self, queue: str) -> list[int]:
         parts = self._require_open()
-        return await parts.call(lambda: parts.topology.run_on(queue, scripts.INSPECT))
+        counts: list[int] = await parts.call(lambda: parts.topology.run_on(queue, scripts.INSPECT))
+        return counts
 
     async def purge(self, queue: str) -> int | None:
         parts = self._require_open()

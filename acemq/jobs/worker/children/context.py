@@ -123,7 +123,8 @@ class _Results(Mapping[str, Any]):
         return job_id in self._ids
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._run.ask(Question("result_ids")))  # The worker refuses that if a result is missing.
+        ids: list[str] = self._run.ask(Question("result_ids"))  # The worker refuses that if a result is missing.
+        return iter(ids)
 
     def __len__(self) -> int:
         return len(self._ids)
