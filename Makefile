@@ -65,7 +65,7 @@ test-versions: | $(BIN)/python
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp
-	@$(BIN)/python -m tests.fuzz $(TARGET) $(ARGS)
+	@$(VENV)/fuzz/bin/python -m tests.fuzz $(TARGET) $(ARGS)
 
 # All groups of tests/mutation/groups.toml, or `GROUP=once`. `make -j2 mutate` runs two at once.
 mutate: $(addprefix mutate-,$(or $(GROUP),once outbox partition leases replay))
@@ -164,8 +164,10 @@ $(VENV)/release.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[release]'
 	@touch $@
 
-$(VENV)/fuzz.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[fuzz]'
+# atheris has no build for Python 3.15 yet.
+$(VENV)/fuzz.stamp: pyproject.toml
+	python3.14 -m venv $(VENV)/fuzz
+	$(VENV)/fuzz/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[fuzz]'
 	@touch $@
 
 $(VENV)/mutate.stamp: pyproject.toml | $(BIN)/python

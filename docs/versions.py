@@ -7,9 +7,10 @@ from tests.versions.sets import NEWEST, OLDEST, PREVIOUS, lower_bounds, minor_ca
 
 
 def versions_table() -> str:
-    # `make test` has the programs of the oldest set, with the latest libraries.
+    # `make test` has the servers of the oldest set, with the newest Python and the latest libraries.
     sets = (OLDEST, OLDEST, PREVIOUS, NEWEST)
     columns = [{each.name: each.version for each in (of.python, *of.servers)} for of in sets]
+    columns[1]["Python"] = NEWEST.python.version
     columns[1]["Kafka"] = columns[-1]["Kafka"]  # Debian has none, so `make test` installs the newest.
     servers = sorted({each.name for each in (*OLDEST.servers, *NEWEST.servers)})
     rows = [(name, *(column.get(name, "–") for column in columns)) for name in ("Python", *servers)]

@@ -1,4 +1,4 @@
-FROM python:3.13-slim
+FROM python:3.15-slim
 # The folder acemq is a clone of this repository
 COPY acemq /src/acemq
 RUN pip install --no-cache-dir "/src/acemq[rabbitmq,cli]"

@@ -1,4 +1,4 @@
-FROM python:3.13-slim
+FROM python:3.15-slim
 # `acemq` is a clone of this repository; compose.yaml says where it is
 COPY --from=acemq pyproject.toml README.md _acemq_pytest.py /src/
 COPY --from=acemq acemq /src/acemq

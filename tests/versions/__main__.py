@@ -9,7 +9,7 @@ from argparse import ArgumentParser
 from pathlib import Path
 
 from tests.versions.install import CannotInstall, install_libraries, install_program
-from tests.versions.sets import OLDEST, ROOT, SETS, VersionSet
+from tests.versions.sets import ROOT, SETS, VersionSet
 
 
 def install(versions: VersionSet) -> tuple[Path, dict[str, str]]:
@@ -36,14 +36,10 @@ def main() -> int | str:
     parser.add_argument("--set", choices=SETS, help="run only this set")
     parser.add_argument("--ci", action="store_true", help="run only the tests that CI runs on each set")
     parser.add_argument("--install", action="store_true", help="only install the sets")
-    parser.add_argument("--python", action="store_true", help="only install the oldest Python, and print its path")
     chosen, options = parser.parse_known_args()
     sets = [SETS[chosen.set]] if chosen.set else [each for each in SETS.values() if each.in_ci.named or not chosen.ci]
     os.umask(0o022)  # the databases may run as other users
     try:
-        if chosen.python:
-            print(install_program(OLDEST.python) / "python")
-            return 0
         if chosen.install:
             for each in sets:
                 install(each)
