@@ -112,7 +112,8 @@ def where(*suites: Results) -> str:
     def each(texts: Iterable[object], separator: str = " or ") -> str:
         return separator.join(dict.fromkeys(str(text) for text in texts if text))
 
-    dates = each(sorted(suite.date for suite in suites))
+    days = [suite.date for suite in suites]
+    dates = each((min(days), max(days)), " to ")
     commits = each((f"`{suite.commit}`" for suite in suites if suite.commit), ", ")
     counts = [len({run.round for run in suite.runs}) for suite in suites]
     rounds = each((min(counts), max(counts)), " to ")
