@@ -214,7 +214,9 @@ def test_a_task_finds_the_same_in_a_child_as_in_a_thread(work, tmp_path):
 
 @pytest.mark.full
 def test_neither_django_nor_acemq_logs_the_secrets_of_an_error(work, tmp_path):
-    (tmp_path / "shop" / "settings.py").write_text(f"{SETTINGS}\ndel LOGGING")
+    # Without DEBUG, Django's own handlers would discard the lines of `django.tasks`.
+    logging = {"version": 1, "disable_existing_loggers": False, "loggers": {"django": {"handlers": []}}}
+    (tmp_path / "shop" / "settings.py").write_text(f"{SETTINGS}\nLOGGING = {logging}")
     program = "for each in (resets, resets_in_child, resets_on_loop): each.enqueue(code='c0de' + '-42')"
     _, log = work(f"sqlite:///{tmp_path}/shop.db", program)
     assert log.count("state=FAILED") == 3
