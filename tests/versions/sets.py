@@ -89,7 +89,6 @@ NEWEST = VersionSet(
             "tests/jobs/stores/redis/test_conformance.py::TestRedis::",
             "tests/jobs/stores/test_every_store.py",
             "tests/transports/kafka/test_patterns.py::test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service",
-            # Django 6 needs Python 3.12.
             "tests/contrib/test_django_tasks.py::test_the_backend_and_the_harness_pass_the_tests_of_the_project",
         ),
         quick=("tests/core/", "tests/codec/", "tests/engine/consuming/"),
@@ -129,6 +128,7 @@ OLDEST = VersionSet(
             "tests/transports/kafka/test_patterns.py::test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service",
             # These cover code that differs between the versions of a library.
             "tests/contrib/test_aio_pika.py",
+            "tests/contrib/test_django_tasks.py::test_the_backend_and_the_harness_pass_the_tests_of_the_project",
             "tests/transports/aws/test_sending.py",
             "tests/transports/redis/test_driver.py",
             "tests/stores/test_storage_parameters.py",
@@ -147,6 +147,8 @@ OLDEST = VersionSet(
             "tests/jobs/stores/sql/test_conformance.py::TestSqlite",
             "tests/transports/kafka/test_patterns.py",
             "tests/jobs/tasks/test_transactions.py",
+            "tests/contrib/test_django_children.py",
+            "tests/contrib/test_django_tasks.py",
             "tests/transports/rabbitmq/test_tls.py",
             "tests/transports/redis/test_bad_input.py",
             "tests/transports/redis/test_other_clients.py",
