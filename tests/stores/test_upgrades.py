@@ -69,6 +69,23 @@ async def test_several_processes_may_upgrade_at_once(place, store):
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_it_keeps_an_index_whose_build_has_released_its_lock_and_not_yet_committed(place, store):
+    await store.create()
+    index = "indexrelid = CAST('acemq_idempotency_source' AS regclass)"
+    built = await place.execute(f"SELECT indexrelid, indisvalid FROM pg_index WHERE {index}")
+    await place.execute(f"UPDATE pg_index SET indisvalid = false WHERE {index}")
+
+    async with place.engine.begin() as builder:
+        await builder.execute(sa.text(f"UPDATE pg_index SET indisvalid = true WHERE {index}"))
+        upgrading = asyncio.create_task(DbIdempotencyStore(place.engine).create())
+        await until_upgrade_waits(place)
+
+    assert await upgrading
+    assert await place.execute(f"SELECT indexrelid, indisvalid FROM pg_index WHERE {index}") == built
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("place", SERVERS, indirect=True)
 async def test_writers_go_on_while_the_upgrade_waits_for_a_long_transaction(place, store):
     async with place.engine.begin() as slow:

@@ -36,8 +36,10 @@ log = logging.getLogger("acemq")
 
 MAX_TRIES = 60
 """Waits for a table in use. With their pauses, they take two to three minutes."""
-_DONE_BY_ANOTHER = ("42701", "42P07", "42704", "1060", "1061", "1")
-"""The codes of PostgreSQL, MySQL and SQLite if another upgrade has just added the part, or dropped the invalid one."""
+_DONE_BY_ANOTHER = ("42701", "42P07", "42704", "XX000", "1060", "1061", "1")
+"""The codes of PostgreSQL, MySQL and SQLite if another upgrade has just added the part, or dropped the invalid one.
+
+XX000 is "tuple concurrently updated": a build releases its lock before it commits that its index is valid."""
 _MAX_RACES = 5
 _IS_ADDED = "acemq_is_added"
 
