@@ -77,7 +77,8 @@ def keywords_of(function):
     hints = " ".join(str(each.annotation) for each in parameters.values())
     unpacked = re.findall(r"Unpack\[(?:[\w.]+\.)?(\w+)", hints)
     options = [each for each in classes_of_package() if typing.is_typeddict(each) and each.__name__ in unpacked]
-    return {*parameters, *(name for each in options for name in each.__annotations__)} - {"self", "cls"}
+    named = [each.name for each in parameters.values() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
+    return {*named, *(name for each in options for name in each.__annotations__)} - {"self", "cls"}
 
 
 def members_of(kind):
