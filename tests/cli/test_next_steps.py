@@ -69,6 +69,7 @@ class Shop:
         self.processes.callback(engine.dispose)
         app = App(self.url, control="all", close_timeout=1, database=engine if self.app_has_database else None)
         jobs = Jobs(DbJobStore(self.database, **options), **options)
+        self.processes.push_async_callback(jobs.close)
         app.declare(Topology().queue("orders", dead_letter=True))
         app.relay(DbOutboxStore(engine, max_attempts=2), interval=MOMENT)
         app.work(jobs, "default", concurrency=1, poll=MOMENT, drain=1, stop_grace=MOMENT)
@@ -78,7 +79,6 @@ class Shop:
 
     async def start(self):
         process = self.build()
-        self.processes.push_async_callback(process.jobs.close)
         await self.processes.enter_async_context(process.app.lifespan())
         return process
 
