@@ -125,7 +125,7 @@ async def test_a_message_without_any_header_is_a_first_attempt_named_after_its_r
     foreign.put(queue, b"body", message_id="m-1")
     foreign.put(queue, b"body")
     seen: list[Message[bytes]] = []
-    async with mq.consume(queue, bytes, seen.append) as consumer:
+    async with mq.consume(queue, bytes, seen.append, concurrency=1) as consumer:
         await until(lambda: consumer.counters.acked == 2)
     with_id, without = seen
     assert (with_id.id, with_id.correlation_id) == ("m-1", "m-1")
