@@ -38,8 +38,8 @@ class WorstMoment(ConsumeInterceptor):
 
     async def after_handle(self, message: Message[Any], decision: Ack) -> None:
         if isinstance(message.payload, Trip) and not self.has_committed:
-            self.has_committed = True
             print("committed", message.payload.flight, flush=True)
+            self.has_committed = True  # From now on, a handler's thread may print and end the process.
             await asyncio.Future()  # The acknowledgement would follow this hook.
 
     def after_insert(self, _mapper: object, _connection: object, booking: Booking) -> None:
