@@ -362,3 +362,22 @@ async def test_restarts_of_a_paused_consumer_do_not_count_as_crashes(bank):
     await ledger.consume(bank.apply)
     await sleep(3)
     assert bank.done == OLD
+
+
+async def test_a_consumer_that_finds_the_head_queue_during_its_stop_leaves_the_stop_marks(bank):
+    ledger = await bank.ledger_with(OLD, deliveries=10)
+
+    async def run_paused(seconds):
+        async with ledger.consume(bank.apply, prefetch=3) as consumer:
+            consumer.pause()
+            await sleep(seconds)
+
+    await run_paused(0.5)
+    bank.broker.faults.next("exists", delay(0.2), match=lambda subject: HEAD in str(subject))
+    bank.broker.faults.next("publish", delay(0.3), times=2)
+    await run_paused(0.1)
+    for _ in range(16):
+        await run_paused(0.5)
+    await ledger.consume(bank.apply)
+    await sleep(10)
+    assert bank.done == OLD
