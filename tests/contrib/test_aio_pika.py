@@ -119,7 +119,8 @@ def _plain(arguments):
 async def test_publishes_end_in_time_while_the_broker_is_away(start_rabbitmq: StartRabbitMQ) -> None:
     broker = start_rabbitmq()
     owner = await program(broker.url)
-    queue = await (await owner.channel()).declare_queue("orders", durable=True)
+    channel = await owner.channel()
+    queue = await channel.declare_queue("orders", durable=True)
     got: list[bytes] = []
 
     async def receive(incoming: AbstractIncomingMessage) -> None:
@@ -136,6 +137,7 @@ async def test_publishes_end_in_time_while_the_broker_is_away(start_rabbitmq: St
         await asyncio.to_thread(broker.start)
         await until_async(lambda: _is_up(bridge))
         await bridge.send("orders", 3, timeout=LIMIT)
+        await channel.ready()  # aio-pika closes its connection if a consumer begins while it restores the channel
         await queue.consume(receive)
         await until(lambda: b"3" in got)
     await (await owner.channel()).default_exchange.publish(aio_pika.Message(b"4"), "orders")
