@@ -381,3 +381,56 @@ async def test_a_consumer_that_finds_the_head_queue_during_its_stop_leaves_the_s
     await ledger.consume(bank.apply)
     await sleep(10)
     assert bank.done == OLD
+
+
+async def test_restarts_after_long_pauses_do_not_count_as_crashes(bank):
+    ledger = await bank.ledger_with(OLD)
+    for _ in range(20):
+        async with ledger.consume(bank.apply) as consumer:
+            consumer.pause()
+            await sleep(70)  # the consumer returns its messages after a minute
+    await ledger.consume(bank.apply)
+    await sleep(10)
+    assert bank.done == OLD
+
+
+async def test_a_lost_connection_among_restarts_does_not_make_them_count_as_crashes(bank):
+    ledger = await bank.ledger_with(OLD)
+    bank.seconds = {"a0": 1000}
+    for run in range(17):
+        consumer = await ledger.consume(bank.apply)
+        await sleep(5)
+        if run == 13:
+            bank.broker.disconnect("cut")
+            await sleep(5)
+        await consumer.close(1)
+    bank.seconds = {}
+    await ledger.consume(bank.apply)
+    await sleep(10)
+    assert bank.done == OLD
+
+
+async def test_a_move_during_a_stop_keeps_the_count_of_earlier_crashes(bank):
+    ledger = await bank.ledger_with(OLD)
+    bank.seconds = {"a0": 1000}
+
+    async def is_halted_after_crashes(count):
+        for _ in range(count):
+            mq, its_ledger = await bank.connect()
+            await its_ledger.consume(bank.apply)
+            await sleep(8)
+            if its_ledger.halted_partitions:
+                return True
+            await crash(mq)
+        return False
+
+    async def stop_after(seconds):
+        consumer = await ledger.consume(bank.apply)
+        await sleep(seconds)
+        await consumer.close(0)
+
+    assert not await is_halted_after_crashes(11)
+    await stop_after(8)
+    bank.broker.faults.next("exists", delay(0.05), match=lambda subject: HEAD in str(subject))
+    await stop_after(0.01)
+    assert await is_halted_after_crashes(5)
