@@ -27,6 +27,8 @@ SCENARIO_SECONDS = 60.0
 """Time limit of a scenario, before the time factor."""
 TASKS_END_SECONDS = 2.0
 """Time limit for the last tasks of a closed transport."""
+_LEFT_BY_ASYNCPG = "Future exception was never retrieved: ConnectionError('unexpected connection_lost() call')"
+"""asyncpg leaves this if a login is cancelled just as its socket opens. No caller can reach that future."""
 
 Outcome = Literal["passed", "failed", "skipped", "gap"]
 
@@ -136,7 +138,7 @@ def run_strictly(main: Coroutine[Any, Any, None], *, collect: bool = False, debu
                 gc.collect()
         finally:
             sys.unraisablehook = before
-    return unraised
+    return [error for error in unraised if error != _LEFT_BY_ASYNCPG]
 
 
 def _run(suite: Hooks, which: Scenario, body: Body, result: ScenarioResult) -> None:
