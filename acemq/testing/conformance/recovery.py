@@ -51,7 +51,8 @@ class RecoveryScenarios(Hooks):
         results = await asyncio.gather(*calls)
         assert {result.outcome for result in results} <= {ROUTED, REFUSED, FAILED}
         await workbench.wait_for_phase(Phase.CONNECTED, within=workbench.timing.recovery)
-        found = {got.body for got in await workbench.drain(queue)}
+        reader = await workbench.open()  # if all publishes ended before the cut, the sender may not have noticed it yet
+        found = {got.body for got in await workbench.drain(queue, via=reader)}
         routed = {body for body, result in zip(numbered(100), results, strict=True) if result.outcome is ROUTED}
         refused = {body for body, result in zip(numbered(100), results, strict=True) if result.outcome is REFUSED}
         assert routed <= found
