@@ -11,6 +11,7 @@ RELEASES = {
     "0.5": "74db69c8",
     "0.6": "5d4755be",
     "0.7": "cc069c1c",
+    "0.8": "13e838f9",
 }
 """The commit of each release, oldest first."""
 *_, LAST_RELEASE = RELEASES

@@ -1,11 +1,14 @@
 """Jobs, workflows and sagas of a release go on, and repeat no recorded step."""
 
+import asyncio
+
 import pytest
 
 from acemq.jobs import DeadReason, JobFilter, Place
 from tests.jobs.databases import DATABASES
-from tests.stored import since
-from tests.stored.opening import written_since
+from tests.stored import DATA, dumps, since
+from tests.stored.opening import create_tables, written_since
+from tests.stored.programs.branches import workflows_of
 from tests.stored.programs.jobs import RATE, shop_at
 from tests.stored.programs.once import bookings_on
 from tests.waiting import LIMIT
@@ -82,6 +85,21 @@ async def test_a_suspended_job_and_saga_go_on_at_their_signal(shop):
     await jobs.run("waiting", until_idle=True)
     assert sorted(shop.calls) == ["got a", "got a", "got early", "got early"]
     assert [(await jobs.get(each.id)).state for each in waiting] == ["succeeded"] * 2
+
+
+@pytest.mark.parametrize(
+    ("task", "recorded"), [("limited", ["charge"]), ("parallel", ["book hotel", "book flight", "insure"])]
+)
+async def test_branches_of_python_3_11_continue_at_their_signal(tmp_path, task, recorded):
+    url = f"sqlite:///{tmp_path}/shop.db"
+    dumps.load("sqlite", url, (DATA / "0.8" / "python-3.11" / "sqlite.sql").read_text("utf-8"))
+    await asyncio.to_thread(create_tables, url)
+    async with shop_at(url, is_mended=True) as shop:
+        workflow = {each.name: each for each in workflows_of(shop)}[task]
+        (job,) = await listed(shop.jobs, Place.ACTIVE, "branches", task=task)
+        assert await shop.jobs.signal(job.id, "go", "went")
+        await shop.jobs.run("branches", until_idle=True)
+        assert (shop.calls, await workflow.handle(job.id).result(LIMIT)) == (["went"], [*recorded, "went"])
 
 
 @written_since("0.4", DATABASES)
