@@ -147,21 +147,21 @@ $(VENV)/driver-%.stamp: $(VENV)/demo.stamp
 	@touch $@
 
 $(VENV)/dev.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[dev]'
+	$(PIP) --editable '.[all]' --group dev
 	@touch $@
 
 # arq would hold redis-py at an old version for all that is measured. It also runs on the newest one.
 $(VENV)/bench.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[bench]'
+	$(PIP) --editable '.[all]' --group bench
 	$(PIP) --no-deps 'arq>=0.28,<0.29'
 	@touch $@
 
 $(VENV)/peers.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[bench-peers]'
+	$(PIP) --editable '.[all]' --group bench-peers
 	@touch $@
 
 $(VENV)/release.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[release]'
+	$(PIP) --editable . --group release
 	@touch $@
 
 # atheris has no build for Python 3.15 yet.
@@ -171,7 +171,7 @@ $(VENV)/fuzz.stamp: pyproject.toml
 	@touch $@
 
 $(VENV)/mutate.stamp: pyproject.toml | $(BIN)/python
-	$(PIP) --editable '.[mutate]'
+	$(PIP) --editable '.[all]' --group mutate
 	@touch $@
 
 $(BIN)/python:

@@ -191,7 +191,6 @@ def _bounds(pattern: str) -> dict[str, str]:
     requirements = [
         *project["dependencies"],
         *(each for extra in re.findall(r"[\w-]+(?=[,\]])", extras["all"][0]) for each in extras[extra]),
-        *(each for each in extras["dev-tests"] if each.startswith("aio-pika")),
     ]
     found = (re.match(r"([\w-]+)(?:\[.*\])?" + pattern, each) for each in requirements)
     return {each[1]: each[2] for each in found if each}
