@@ -63,7 +63,7 @@ from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import NEWEST, Program
 
 HERE = Path(__file__).parent
-Suite = Callable[[int, bool, str], Results]
+type Suite = Callable[[int, bool, str], Results]
 """Arguments: number of rounds, whether to measure quickly, and a text that the names of the measures must contain."""
 SUITES = (
     "import",

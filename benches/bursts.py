@@ -13,7 +13,6 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
-from typing import TypeAlias
 
 import msgspec
 
@@ -102,7 +101,7 @@ class ResidentClient:
 
 # In the client
 
-RunBurst: TypeAlias = Callable[[Task], Awaitable[Burst]]
+type RunBurst = Callable[[Task], Awaitable[Burst]]
 
 
 class Stopwatch:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 import aiormq
 from aiormq.abc import ChannelFrame
@@ -13,8 +13,6 @@ from aiormq.channel import Channel
 from pamqp import body, commands, frame, header
 
 from benches.running import RunFailed
-
-T = TypeVar("T")
 
 _AT_ONCE = 500
 _WITHIN = 30.0
@@ -83,7 +81,7 @@ async def _until(channel: Channel, queue: str, holds: Callable[[int, int], bool]
         await asyncio.sleep(0.05)
 
 
-def _on_channel(url: str, act: Callable[[Channel], Coroutine[Any, Any, T]]) -> T:
+def _on_channel[T](url: str, act: Callable[[Channel], Coroutine[Any, Any, T]]) -> T:
     async def run() -> T:
         connection = await aiormq.connect(url)
         try:

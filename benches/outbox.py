@@ -113,7 +113,7 @@ def measures(broker: str, databases: Mapping[str, str], *, quick: bool = False) 
     return found
 
 
-Run = Callable[[], Figures]
+type Run = Callable[[], Figures]
 
 
 def _run(task: Task, patience: float) -> Figures:

@@ -21,7 +21,7 @@ from benches.order import SIZE, now
 
 ROOT = Path(__file__).parents[1]
 
-Figures = dict[str, float]
+type Figures = dict[str, float]
 """Figures of one run, such as `rate` (a second), `messages`, `cpu_per_10k` (seconds) and `rss_mb` (peak)."""
 
 

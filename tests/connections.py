@@ -9,7 +9,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Diagnostic, Opening
 
-Connect = Callable[..., Opening[AceMQ]]
+type Connect = Callable[..., Opening[AceMQ]]
 
 
 @pytest.fixture(params=["memory", "rabbitmq"])

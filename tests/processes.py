@@ -15,7 +15,7 @@ from tests.lacking import CannotBeHad
 def _are_visible() -> bool:
     try:
         psutil.Process().status()
-    except (psutil.Error, OSError):
+    except psutil.Error, OSError:
         return False
     return True
 

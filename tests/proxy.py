@@ -18,7 +18,7 @@ from contextlib import suppress
 from types import TracebackType
 from typing import Literal, Self
 
-Way = Literal["to_server", "to_client"]
+type Way = Literal["to_server", "to_client"]
 WAYS: tuple[Way, Way] = ("to_server", "to_client")
 
 _CHUNK = 64 * 1024

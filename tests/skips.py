@@ -18,16 +18,16 @@ _PACKAGES = "lacking packages"
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_setup(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_setup(item: pytest.Item) -> Generator[None]:
     return (yield from _skipping(item))
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     return (yield from _skipping(item))
 
 
-def _skipping(item: pytest.Item) -> Generator[None, None, None]:
+def _skipping(item: pytest.Item) -> Generator[None]:
     try:
         return (yield)
     except CannotBeHad as lack:

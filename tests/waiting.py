@@ -6,15 +6,11 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
-from typing import TypeVar
 
 import pytest
 
 from acemq import Backoff
 from tests.virtual_time import is_virtual
-
-T = TypeVar("T")
-E = TypeVar("E", bound=BaseException)
 
 LIMIT_SECONDS = 30
 LIMIT = timedelta(seconds=LIMIT_SECONDS)
@@ -44,7 +40,7 @@ async def until_async(condition: Callable[[], Awaitable[bool]], *, within: float
         await asyncio.sleep(0.02)
 
 
-async def at_once(act: Callable[[], Awaitable[T]]) -> T:
+async def at_once[T](act: Callable[[], Awaitable[T]]) -> T:
     """What `act` answers with little work and, in virtual time, without a wait.
 
     Work is processor time of this thread: under 50 ms at one of three calls, as the first may have to import modules.
@@ -61,7 +57,7 @@ async def at_once(act: Callable[[], Awaitable[T]]) -> T:
     raise AssertionError(f"not at once: worked {', '.join(f'{seconds:.3f} s' for seconds in worked)}")
 
 
-async def refused_at_once(act: Callable[[], Awaitable[object]], error: type[E]) -> E:
+async def refused_at_once[E: BaseException](act: Callable[[], Awaitable[object]], error: type[E]) -> E:
     """The error that `act` raises at once, in the same sense."""
 
     async def refused() -> E:

@@ -5,11 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
-from typing import TypeVar
 
 from acemq.core.retry import Backoff
-
-T = TypeVar("T")
 
 LONGEST_WAIT_SECONDS = 1.0
 _WHILE_UNREACHABLE = Backoff(ceiling=timedelta(seconds=LONGEST_WAIT_SECONDS))
@@ -40,7 +37,7 @@ class ConnectAttempts:
         self._error = None
         self._failures = 0
 
-    async def run(self, connect: Callable[[], Awaitable[T]]) -> T:
+    async def run[T](self, connect: Callable[[], Awaitable[T]]) -> T:
         """Return the result of `connect`. Raises its error, or that of another caller's attempt."""
         await self._wait_for_turn()
         failures = self._failures

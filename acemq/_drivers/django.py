@@ -13,13 +13,11 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from importlib import import_module
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from weakref import WeakSet
 
 from acemq._util.aio.run_scope import run_scope
 from acemq.errors import ConfigurationError
-
-R = TypeVar("R")
 
 log = logging.getLogger("acemq")
 
@@ -40,7 +38,7 @@ class DjangoConnection(Protocol):
     def alias(self) -> str: ...
 
 
-def _call_as_request(call: Callable[[], R]) -> R:
+def _call_as_request[R](call: Callable[[], R]) -> R:
     """Make a call in a thread that acemq owns. The connections of that thread are closed when it ends."""
     if not is_set_up():
         return call()

@@ -9,10 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Awaitable, Callable, Generator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from typing import Any, TypeVar, TypeVarTuple
-
-R = TypeVar("R")
-Ts = TypeVarTuple("Ts")
+from typing import Any
 
 _NO_SCOPE = nullcontext()
 
@@ -56,7 +53,7 @@ def own_scope() -> Generator[SentryScope | None]:
             scope.leave()
 
 
-async def in_own_scope(work: Callable[[*Ts], Awaitable[R]], *arguments: *Ts) -> R:
+async def in_own_scope[*Ts, R](work: Callable[[*Ts], Awaitable[R]], *arguments: *Ts) -> R:
     with own_scope():
         return await work(*arguments)
 

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from opentelemetry import context, trace
-
-R = TypeVar("R")
 
 _SUPPRESS = "suppress_instrumentation"
 """The instrumentations of OpenTelemetry look for this key in the context."""
 
 
-def untraced(call: Callable[..., Awaitable[R]], *arguments: Any) -> Awaitable[R]:
+def untraced[R](call: Callable[..., Awaitable[R]], *arguments: Any) -> Awaitable[R]:
     """Make a call in which drivers make no spans, unless it is part of a trace."""
     if "opentelemetry.instrumentation" not in sys.modules or trace.get_current_span().is_recording():
         return call(*arguments)
@@ -26,7 +24,7 @@ def stop_tracing() -> None:
     context.attach(context.set_value(_SUPPRESS, True))
 
 
-async def _suppressing(call: Callable[..., Awaitable[R]], *arguments: Any) -> R:
+async def _suppressing[R](call: Callable[..., Awaitable[R]], *arguments: Any) -> R:
     token = context.attach(context.set_value(_SUPPRESS, True))
     try:
         return await call(*arguments)

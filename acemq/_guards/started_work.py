@@ -16,12 +16,12 @@ from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from acemq._util.aio.loop_methods import wrap_method
 
-OnTask: TypeAlias = Callable[[asyncio.Task[Any]], None]
+type OnTask = Callable[[asyncio.Task[Any]], None]
 
 STARTED_WORK: ContextVar[StartedWork | None] = ContextVar("acemq_started_work", default=None)
 _ON_DEMAND: WeakKeyDictionary[asyncio.AbstractEventLoop, set[ExitStack]] = WeakKeyDictionary()

@@ -14,12 +14,9 @@ import sys
 from collections.abc import Callable, Collection
 from itertools import takewhile
 from types import CoroutineType, FrameType, FunctionType, MethodType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from acemq.errors import ConfigurationError
-
-C = TypeVar("C", bound=type)
-F = TypeVar("F", bound=Callable[..., object])
 
 _CACHE = dis.opmap["CACHE"]
 _POP_TOP = dis.opmap["POP_TOP"]
@@ -30,7 +27,7 @@ _ENDS = ("POP_TOP", "PRINT_EXPR", "STORE_", "RETURN_", "RAISE_")
 """Beginnings of the names of instructions with which a statement ends."""
 
 
-def builder(*, results: Collection[str] = (), limits: Collection[str] = ()) -> Callable[[C], C]:
+def builder[C: type](*, results: Collection[str] = (), limits: Collection[str] = ()) -> Callable[[C], C]:
     """Decorate a class, so that each public method that returns a changed copy raises if the copy is dropped.
 
     The methods are found by their return annotation: the class itself, or one of the names in `results`. The
@@ -52,12 +49,12 @@ def builder(*, results: Collection[str] = (), limits: Collection[str] = ()) -> C
     return decorate
 
 
-def needs_call(advice: str) -> Callable[[F], F]:
+def needs_call[F: Callable[..., object]](advice: str) -> Callable[[F], F]:
     """Decorate a method whose result only describes work, so that it raises if a statement drops that result."""
     return lambda method: _checked(method, f"{method.__name__}() {advice}", ())
 
 
-def needs_await(in_plain_code: str) -> Callable[[F], F]:
+def needs_await[F: Callable[..., object]](in_plain_code: str) -> Callable[[F], F]:
     """Decorate an `async def` method, so that it raises if a statement drops its coroutine."""
 
     def decorate(method: F) -> F:
@@ -91,7 +88,7 @@ class CheckedCoroutineMethod:
         return self._checked
 
 
-def _checked(method: F, problem: str, limits: Collection[str]) -> F:
+def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collection[str]) -> F:
     @functools.wraps(method)
     def call(*arguments: Any, **options: Any) -> object:
         result = method(*arguments, **options)

@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from difflib import get_close_matches
 from functools import cache, wraps
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from acemq._util.builders import CheckedCoroutineMethod
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 def check_range(option: str, number: float, least: int, most: int | None = None) -> None:
@@ -63,7 +61,7 @@ def check_option_names(
         raise TypeError(f"{problem}; known: {', '.join(sorted(known))}{nearest}")
 
 
-def checks_option_names(advice: Mapping[str, str]) -> Callable[[F], F]:
+def checks_option_names[F: Callable[..., Any]](advice: Mapping[str, str]) -> Callable[[F], F]:
     """Decorate a method that spells out its keywords, so that `check_option_names` refuses any other."""
 
     def decorate(method: F) -> F:
@@ -129,7 +127,7 @@ def _numbers(options: Any) -> Mapping[str, type]:
 _BY_TEXT = {"int": int, "int | None": int, "bool": bool}
 
 
-def needs_parentheses(method: F) -> F:
+def needs_parentheses[F: Callable[..., Any]](method: F) -> F:
     """Decorate a method that takes only keywords and returns a decorator, so that it refuses to be used as one."""
 
     @wraps(method)

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from acemq._util.guesses import advising
 
-T = TypeVar("T")
 
-
-class Deferred(Generic[T]):
+class Deferred[T]:
     """A value that a function makes at its first use. If the function raises, the next use calls it again."""
 
     def __init__(self, make: Callable[[], T]) -> None:

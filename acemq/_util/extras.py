@@ -24,7 +24,7 @@ def _has_package(package: str, oldest: str) -> bool:
     try:
         installed = metadata.distribution(package)
         found = find_spec(package)
-    except (metadata.PackageNotFoundError, ValueError):  # `find_spec` refuses a module that a test has made up.
+    except metadata.PackageNotFoundError, ValueError:  # `find_spec` refuses a module that a test has made up.
         return False
     # A module of the program may hide the package that has its name.
     is_visible = found is not None and found.origin == str(installed.locate_file(f"{package}/__init__.py"))

@@ -8,17 +8,16 @@ import sys
 import typing
 from collections.abc import Callable, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from acemq.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from typing_extensions import TypeIs
+    from typing import TypeIs
 
 if sys.version_info >= (3, 14):
     from annotationlib import Format, get_annotations
 
-T = TypeVar("T")
 
 _ANY_ARGUMENTS = inspect.Signature(
     [
@@ -145,7 +144,7 @@ def is_function(value: object) -> bool:
     return isinstance(value, FunctionType | MethodType | functools.partial) or hasattr(value, "cache_clear")
 
 
-def implements(value: object, protocol: Callable[..., T]) -> TypeIs[T]:
+def implements[T](value: object, protocol: Callable[..., T]) -> TypeIs[T]:
     """Whether the object has all members of a `Protocol`, also through `__getattr__`, as a forwarding wrapper has them.
 
     Since Python 3.12, `isinstance` does not call `__getattr__`. A method that is set to `None` is missing.

@@ -59,7 +59,7 @@ def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) ->
     if value.__class__ is str and (form := rules.get("format")) in _FORMATS:
         try:
             _FORMATS[form](value)
-        except (ValueError, ArithmeticError):
+        except ValueError, ArithmeticError:
             return f"{place} is not in the format {form}"
     choices = [rules["const"]] if "const" in rules else rules.get("enum")
     # A number may combine the members of a `Flag`.

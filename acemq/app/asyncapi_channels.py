@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from acemq._util.inspection import implements
 from acemq.app.no_broker import NO_BROKER_URL
@@ -15,8 +15,8 @@ from acemq.core.transport import NamesTopics
 from acemq.core.transport_registry import is_url_of, transport_for
 from acemq.errors import AcemqError
 
-Document: TypeAlias = dict[str, Any]
-Flow: TypeAlias = Input | AppOutput
+type Document = dict[str, Any]
+type Flow = Input | AppOutput
 
 
 class DescribedChannel(NamedTuple):

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from acemq._util.aio import run_in_chosen_loop
 from acemq.cli import options as o
@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from acemq.jobs import Jobs
     from acemq.ops.attention.remedies import Remedy
     from acemq.stores.sql.outbox import DbOutboxStore
-
-T = TypeVar("T")
 
 
 class Access:
@@ -62,7 +60,7 @@ class BrokerAccess(Access):
     ) -> None:
         super().__init__(SourceFinder(app, url, topology, jobs, prefix=prefix, schema=schema), timeout, as_json, wide)
 
-    def run(self, work: Callable[[AceMQ], Awaitable[T]], *, creates_tables: bool = False, **options: Any) -> T:
+    def run[T](self, work: Callable[[AceMQ], Awaitable[T]], *, creates_tables: bool = False, **options: Any) -> T:
         """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
         self.finder.refuse_ignored(uses_schema=not self.finder.own_jobs)
         url = self.finder.broker_url(creates_tables=creates_tables)
@@ -74,7 +72,7 @@ class BrokerAccess(Access):
 
         return run_in_chosen_loop(run())
 
-    def run_audited(self, work: Callable[[AceMQ, Jobs | None], Awaitable[T]], **options: Any) -> T:
+    def run_audited[T](self, work: Callable[[AceMQ, Jobs | None], Awaitable[T]], **options: Any) -> T:
         """Run `work` also with the job store that keeps the audit, if there is one."""
 
         async def with_store(mq: AceMQ) -> T:
@@ -124,7 +122,7 @@ class OutboxAccess(Access):
                 f"{self.finder.app} relays several outboxes: {tables}; name one with --table or --database"
             )
 
-    def run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
+    def run[T](self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
         """Run `work` with the store and return its result. Ctrl-C cancels it. The table must exist and fit.
 
         Raises `ConnectionFailedError` if the database does not answer or refuses the work.

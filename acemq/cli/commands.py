@@ -372,7 +372,7 @@ def _report_partly_applied(error: BaseException, before: Plan, look_again: Calla
         text = "interrupted"
     try:
         found = outcome_between(before, look_again())
-    except (KeyboardInterrupt, AcemqError):
+    except KeyboardInterrupt, AcemqError:
         text += "; some objects may exist already: see `acemq topology plan`"
         raise PartlyDone(kind, text) from error
     if found.made:

@@ -103,7 +103,7 @@ def _changes(before: bytes, after: bytes) -> list[str]:
     before, after = (msgspec.json.format(each, indent=-1) if is_json(each) else each for each in (before, after))
     if before == after:
         return [_UNCHANGED]
-    common = sum(takewhile(bool, map(eq, before, after)))
+    common = sum(takewhile(bool, map(eq, before, after, strict=False)))
     start = max(common - EXCERPT_BYTES // 2, 0)
     was, will_be = (each[start : start + EXCERPT_BYTES].decode(errors="ignore") for each in (before, after))
     return ["The body is too large to list all changes. The first is here:", f"-{was}", f"+{will_be}"]

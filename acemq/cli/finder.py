@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 from acemq._drivers import django
 from acemq._util.inspection import implements
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from acemq.stores.sql.outbox import DbOutboxStore
     from acemq.stores.sql.table_store import TableStore
 
-T = TypeVar("T")
 
 _LOGIN_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")
 """The options of an `App` that hold only for its own broker."""
@@ -218,7 +217,7 @@ class SourceFinder:
         kept: list[Any] = [each for each in stores if implements(each, OutboxKeeper) and hasattr(each, "location")]
         return list({full_outbox_name(each): each for each in kept}.values())
 
-    def _first(self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
+    def _first[T](self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
         if len(stores) > 1:
             self.unread[kind] = f"Only the first {kind} of {self.app} is read; name another with {option}."
         return stores[0] if stores else None
@@ -249,5 +248,5 @@ def operator(by: str | None) -> Actor:
     """Return the person who runs the command, for the audit."""
     try:
         return actor_of(Actor(by=by or read_variable("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
-    except (KeyError, OSError):  # A container may have no user names.
+    except KeyError, OSError:  # A container may have no user names.
         return Actor(by="unknown", via="cli")

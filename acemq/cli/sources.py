@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from datetime import timedelta
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
@@ -24,8 +24,6 @@ from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources
 from acemq.ops.explain import Explanation
 from acemq.ops.explain.claims import inboxes_of
 from acemq.ops.processes.held_keys import held_store_of
-
-T = TypeVar("T")
 
 CLOSE_SECONDS = 1.0
 
@@ -71,7 +69,7 @@ class SourcesAccess(Access):
     def unread(self) -> list[str]:
         return list(self.finder.unread.values())
 
-    def run(self, work: Callable[[Sources], Awaitable[T]]) -> T:
+    def run[T](self, work: Callable[[Sources], Awaitable[T]]) -> T:
         """Run `work` with the sources, and close them. Raises `ConfigurationError` if none is named."""
         closing = AsyncExitStack()
         sources = self.sources(closing)

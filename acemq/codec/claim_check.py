@@ -11,7 +11,7 @@ import re
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from acemq._util.aio import is_cancelled
 from acemq._util.inspection import implements
@@ -20,8 +20,6 @@ from acemq.codec.formats import AnyCodec, WrappingCodec, as_bytes, names_records
 from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import new_id
 from acemq.errors import AcemqError, ConfigurationError, DecodeError, PayloadStoreError
-
-T = TypeVar("T")
 
 DEFAULT_THRESHOLD_BYTES = 65_536
 INLINE = b"\xac\x01\x00"
@@ -207,7 +205,7 @@ class ClaimCheckCodec:
             missing = f"payload {key!r} is not in the payload store; it was deleted, or this is another store"
         raise DecodeError(missing, content_type=self.content_type)
 
-    async def _reached(self, ask: Callable[[], Awaitable[T]], what: str) -> T:
+    async def _reached[T](self, ask: Callable[[], Awaitable[T]], what: str) -> T:
         try:
             async with asyncio.timeout(self._timeout):
                 return await ask()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from codecs import BOM_UTF8
 from collections.abc import Callable
-from typing import Any, Protocol, TypeAlias, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 import msgspec
 
@@ -60,7 +60,7 @@ class AsyncCodec(Protocol):
     async def decode(self, body: bytes, into: Any) -> Any: ...
 
 
-AnyCodec: TypeAlias = Codec | AsyncCodec
+type AnyCodec = Codec | AsyncCodec
 """Type alias: a `Codec` or an `AsyncCodec`."""
 
 

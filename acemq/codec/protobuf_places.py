@@ -9,14 +9,14 @@ import re
 from base64 import b64decode
 from collections.abc import Iterable, Iterator
 from importlib import import_module
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 
 from acemq.codec.schemas import FRAME_BYTES
 from acemq.errors import ConfigurationError
 
-Place: TypeAlias = tuple[int, ...]
+type Place = tuple[int, ...]
 
 _MAX_DEPTH = 64
 _TOKEN = re.compile(r"""//[^\n]*|/\*.*?(?:\*/|\Z)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|[\w.]+|\S""", re.DOTALL)
@@ -101,7 +101,7 @@ def _in_descriptor(encoded: str) -> dict[Place, str]:
     descriptors: Any = import_module("google.protobuf.descriptor_pb2")
     try:
         file = descriptors.FileDescriptorProto.FromString(b64decode(encoded, validate=True))
-    except (ValueError, import_module("google.protobuf.message").DecodeError):
+    except ValueError, import_module("google.protobuf.message").DecodeError:
         return {}
     return dict(_with_nested(file.message_type, (), file.package))
 

@@ -107,7 +107,7 @@ def _overlaid(under: Any, over: Any) -> Any:
     if under.__class__ is over.__class__ is dict:
         return {key: _overlaid(each, over[key]) if key in over else each for key, each in under.items()}
     if under.__class__ is over.__class__ is list and len(under) == len(over):
-        return [*map(_overlaid, under, over)]
+        return [*map(_overlaid, under, over, strict=True)]
     return over
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
-from typing import Generic, TypeVar
 from weakref import WeakValueDictionary
 
 from acemq._util.checks import check_object
@@ -14,10 +13,8 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.reasons import text_of
 from acemq.errors import ConfigurationError, DecodeError, SchemaNotFoundError, SchemaRegistryError
 
-S = TypeVar("S")
 
-
-class RegistryCalls(Generic[S]):
+class RegistryCalls[S]:
     """Fetches the schemas of one kind, each once, and keeps them in the form `S` that the codec needs."""
 
     def __init__(

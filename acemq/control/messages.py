@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Annotated, Literal, TypeAlias, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -21,15 +21,13 @@ from acemq.engine.telemetry import one_line
 from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.patterns.streams.state import ReaderStop
 
-T = TypeVar("T")
-
 EXCHANGE = "acemq.control"
 REQUEST_KEY = "request"
 MAX_REQUEST_BYTES = 16 * 1024
 MAX_TEXT_CHARS = 1_000
 MAX_SHOWN_BODY_BYTES = 16 * 1024
 
-Act: TypeAlias = Literal[
+type Act = Literal[
     "pause_consumers",
     "resume_consumers",
     "resume_partition",
@@ -38,7 +36,7 @@ Act: TypeAlias = Literal[
     "resume_reader",
     "skip_entry",
 ]
-Outcome: TypeAlias = Literal["done", "begun", "refused", "failed", "not_here"]
+type Outcome = Literal["done", "begun", "refused", "failed", "not_here"]
 """`begun`: another answer follows at its end. `not_here`: the process has no such consumer or halt."""
 
 
@@ -189,7 +187,7 @@ def plain(text: str) -> str:
     return one_line(text[:MAX_TEXT_CHARS])[:MAX_TEXT_CHARS]
 
 
-def decode(body: bytes, kind: type[T]) -> T:
+def decode[T](body: bytes, kind: type[T]) -> T:
     """Raises `ValueError` for any other body."""
     try:
         return msgspec.json.decode(body, type=kind)

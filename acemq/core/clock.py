@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Protocol, TypeAlias, TypeVar
+from typing import Protocol
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
@@ -17,9 +17,7 @@ from msgspec.structs import force_setattr
 from acemq._util.aio.task_set import resolve
 from acemq.errors import ConfigurationError
 
-T = TypeVar("T")
-
-Duration: TypeAlias = timedelta | float
+type Duration = timedelta | float
 """A length of time: a `timedelta`, or a number of seconds."""
 
 _ZERO = timedelta()
@@ -165,7 +163,7 @@ class _MovableTimer:
             self.loop.call_soon_threadsafe(self.call)
 
 
-class ClockWait(asyncio.Future[T]):
+class ClockWait[T](asyncio.Future[T]):
     """A future that is not waiting for I/O: a timer of a clock ends it, or a call of the program.
 
     A test harness moves its clock while a handler awaits one. For any other future, it waits in real time.
@@ -243,7 +241,7 @@ def _from_seconds(option: str, value: object) -> timedelta:
     if isinstance(value, int | float) and not isinstance(value, bool):
         try:
             return timedelta(seconds=value)
-        except (OverflowError, ValueError):
+        except OverflowError, ValueError:
             raise ConfigurationError(
                 f"{option}={value!r} must be a finite number of seconds that a timedelta can hold"
             ) from None

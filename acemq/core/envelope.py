@@ -200,7 +200,7 @@ def replayed_at(headers: Headers) -> datetime | None:
     try:
         at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
         return at.replace(tzinfo=at.tzinfo or UTC).astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

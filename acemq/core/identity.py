@@ -158,7 +158,7 @@ def _sorted_json(body: bytes) -> bytes | None:
     """The items of a list keep their order, because a correction may swap two of them."""
     try:
         return msgspec.json.encode(_decode_json(body), order="sorted")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Awaitable, Callable, Sequence
 from contextvars import ContextVar
 from datetime import datetime, timedelta
-from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overload
+from typing import Any, Protocol, overload
 
 import msgspec
 from msgspec.structs import replace
@@ -31,13 +31,6 @@ from acemq.core.faults import fault_id, is_fault_id
 from acemq.core.headers import Headers
 from acemq.core.notes import PlainHashes
 from acemq.core.transport import Delivery
-
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-T_contra = TypeVar("T_contra", contravariant=True)
-R_co = TypeVar("R_co", covariant=True)
-P = ParamSpec("P")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
 class FailureInfo(msgspec.Struct, frozen=True):
@@ -115,7 +108,7 @@ class SettlementResult(msgspec.Struct, frozen=True):
     """False if the copy could not be published. The original is then requeued."""
 
 
-class Message(Generic[T_co]):
+class Message[T]:
     """One delivery with its decoded payload. Envelope and headers are read at their first use."""
 
     __slots__ = (
@@ -135,7 +128,7 @@ class Message(Generic[T_co]):
         "sentry_scope",
     )
 
-    def __init__(self, payload: T_co, delivery: Delivery, clock: Clock = SYSTEM) -> None:
+    def __init__(self, payload: T, delivery: Delivery, clock: Clock = SYSTEM) -> None:
         self._payload, self._clock = payload, clock
         self.delivery = delivery
         """The delivery of the transport, for the library itself."""
@@ -155,7 +148,7 @@ class Message(Generic[T_co]):
         """Whether its handler has ended. Tasks that the handler left behind then have no current message."""
 
     @property
-    def payload(self) -> T_co:
+    def payload(self) -> T:
         return self._payload
 
     def fill(self, payload: Any) -> None:
@@ -291,11 +284,13 @@ class Message(Generic[T_co]):
         return f"<{type(self).__name__} {self.envelope.id} of {self.queue}, attempt {self.attempt}>"
 
 
-Handler: TypeAlias = Callable[[Message[T]], Awaitable[Ack | None] | Ack | None]
+type HandlerResult = Awaitable[Ack | None] | Ack | None
+
+type Handler[T] = Callable[[Message[T]], Awaitable[Ack | None] | Ack | None]
 """Type alias: a function from `Message[T]` to `Ack` or `None`, `async` or not. `consume()` calls it."""
 
 
-class Takes(Protocol[T_contra, P, R_co]):  # pyright: ignore[reportInvalidTypeVarUse]
+class Takes[T, **P, R](Protocol):
     """A function with the parameters `P`, whose first one takes a `T`.
 
     Unlike `Concatenate`, it keeps the name and class of that parameter. Type checkers do not infer the parameter of a
@@ -303,23 +298,23 @@ class Takes(Protocol[T_contra, P, R_co]):  # pyright: ignore[reportInvalidTypeVa
     """
 
     @overload
-    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R_co: ...
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R: ...
     @overload
-    def __call__(self, first: T_contra, /, *args: Any, **kwargs: Any) -> Any: ...
+    def __call__(self, first: T, /, *args: Any, **kwargs: Any) -> Any: ...
 
 
-Handles: TypeAlias = Callable[[Message[T]], R_co] | Takes[Message[T], ..., R_co] | Takes[T, ..., R_co]
-HandlerFunction: TypeAlias = Handles[T, Awaitable[Ack | None] | Ack | None]
+type Handles[T, R] = Callable[[Message[T]], R] | Takes[Message[T], ..., R] | Takes[T, ..., R]
+type HandlerFunction[T] = Handles[T, HandlerResult]
 """Type alias: a `Handler[T]`, or a function that takes the payload instead, or one of these with dependencies."""
 
 
-class HandlerDecorator(Protocol[T_co]):
+class HandlerDecorator[T](Protocol):
     """Registers a handler of `T`, and returns the function itself."""
 
     @overload
-    def __call__(self, handler: Takes[Message[T_co], P, A], /) -> Callable[P, A]: ...
+    def __call__[**P, A: HandlerResult](self, handler: Takes[Message[T], P, A], /) -> Callable[P, A]: ...
     @overload
-    def __call__(self, handler: Takes[T_co, P, A], /) -> Callable[P, A]: ...
+    def __call__[**P, A: HandlerResult](self, handler: Takes[T, P, A], /) -> Callable[P, A]: ...
 
 
 CURRENT: ContextVar[Message[Any] | None] = ContextVar("acemq_message", default=None)

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterator
 from enum import Enum, auto
 from functools import lru_cache
 from hashlib import sha256
-from typing import TypeAlias
 
 from acemq.core.doubts import OTHER_BODY, OTHER_QUEUE, Doubt
 from acemq.core.marks import without_marks
@@ -25,7 +24,7 @@ _KINDS = (BODY, LEASED_BODY, QUEUE)
 _KIND_BYTES = len(BODY)
 HASH_BYTES = 8
 
-PlainHashes: TypeAlias = Callable[[], Iterator[bytes]]
+type PlainHashes = Callable[[], Iterator[bytes]]
 """Yields the hashes of a body without its encryption and claim check, or none if that is not known.
 
 The first is the one to store. The others are those that a process with another codec or current key has stored.

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import msgspec
 from msgspec.structs import replace
@@ -171,7 +171,7 @@ class Itinerary(msgspec.Struct, frozen=True):
         return envelope.replace(route=None, route_position=0, route_id=None, headers=headers)
 
 
-Slip: TypeAlias = RoutingSlip | Itinerary
+type Slip = RoutingSlip | Itinerary
 
 
 def _check_position(position: int) -> int:

@@ -22,9 +22,9 @@ from acemq.core.topology.topic_names import TopicNames
 from acemq.errors import AcemqError, CapabilityError
 
 FOREVER = timedelta.max
-Ordering = Literal["none", "fifo"]
-Kind = Literal["queue", "exchange"]
-StreamOffset = Literal["first", "last", "next"] | int | datetime | timedelta
+type Ordering = Literal["none", "fifo"]
+type Kind = Literal["queue", "exchange"]
+type StreamOffset = Literal["first", "last", "next"] | int | datetime | timedelta
 """Where a subscription to a stream begins: at one of its ends, at an offset, at a time, or that long ago."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections.abc import Awaitable, Callable
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 from urllib.parse import parse_qsl
 
 import msgspec
@@ -18,8 +18,8 @@ from acemq.jobs.limits import actor_of
 
 log = logging.getLogger("acemq.deck")
 
-Role: TypeAlias = Literal["view", "operate", "purge"]
-ROLES: tuple[Role, ...] = get_args(Role)
+type Role = Literal["view", "operate", "purge"]
+ROLES: tuple[Role, ...] = get_args(Role.__value__)
 
 MAX_ADDRESS_BYTES = 32 * 1024
 MAX_FORM_BYTES = 1024 * 1024
@@ -48,7 +48,7 @@ class Operator(msgspec.Struct, frozen=True):
         return ROLES.index(self.role) >= ROLES.index(role)
 
 
-Authorize: TypeAlias = Callable[[Request], Operator | Awaitable[Operator | None] | None]
+type Authorize = Callable[[Request], Operator | Awaitable[Operator | None] | None]
 
 
 async def operator_of(request: Request, authorize: Authorize) -> Operator:

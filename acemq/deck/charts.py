@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
 from acemq.ops.base.trend import Trend
 from acemq.ops.jobs.runs import MINUTE, TREND_MINUTES, first_step
-
-T = TypeVar("T")
 
 HEIGHT = 100
 MIN_BAR_PERCENT = 0.8
@@ -60,7 +58,7 @@ class DurationBar(NamedTuple):
     """In percent of the axis, as is `left`."""
 
 
-class TimeAxis(Generic[T]):
+class TimeAxis[T]:
     """Spans the entries of a timeline or the parts of a tree, from the first beginning to the last end."""
 
     def __init__(self, entries: Sequence[T], period_of: Callable[[T], tuple[datetime, datetime] | None]) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterable
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import unquote
 
 import msgspec
@@ -20,8 +20,6 @@ from acemq.jobs.admin.readers import check_filter
 from acemq.jobs.values import Cursor, JobFilter
 from acemq.jobs.values.job import DeadReason, JobState
 from acemq.ops.base.sources import reason_of
-
-E = TypeVar("E", bound=StrEnum)
 
 FILTER_FIELDS = JobFilter.__struct_fields__
 _YEARS = range(1970, 9999)
@@ -74,7 +72,7 @@ class FormFields:
         with self._as(name, f"a whole number from {least:,} to {most:,}"):
             return _within(int(text), range(least, most + 1))
 
-    def choice(self, name: str, kind: type[E]) -> E | None:
+    def choice[E: StrEnum](self, name: str, kind: type[E]) -> E | None:
         with self._as(name, f"one of: {', '.join(kind)}"):
             text = self.text(name)
             return None if text is None else kind(text)
@@ -111,7 +109,7 @@ class FormFields:
     def _as(self, name: str, rule: str) -> Generator[None]:
         try:
             yield
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise WrongField(name, f"The field “{name}” must be {rule}, not “{cut(self.given[name], 60)}”.") from None
 
 

@@ -55,7 +55,7 @@ def prose(text: str, subject: str, now: datetime) -> Markup:
 def _id_or_time(text: str, now: datetime) -> str:
     try:
         return moment(datetime.fromisoformat(text), now) if "T" in text else short_id(text)
-    except (ValueError, OverflowError):  # A user's text may only look like a time.
+    except ValueError, OverflowError:  # A user's text may only look like a time.
         return text
 
 

@@ -27,7 +27,7 @@ PACED_WAIT_SECONDS = 1.0
 """An act with a rate is slow by intent, so its operator soon gets the page that can stop it."""
 UNWATCHED_SECONDS = 30
 
-Work = Callable[[], Coroutine[Any, Any, Response]]
+type Work = Callable[[], Coroutine[Any, Any, Response]]
 
 
 class _LongRequest:

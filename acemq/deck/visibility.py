@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from operator import is_
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import msgspec
 from msgspec.structs import replace
@@ -22,8 +22,6 @@ from acemq.ops.messages.dead_letters import DeadLetter
 from acemq.ops.messages.excerpts import ENCRYPTED_TEXT, is_encrypted
 from acemq.ops.outbox import RetiredRecord
 
-T = TypeVar("T")
-
 ROLE_FOR_CONTENTS: Role = "operate"
 
 
@@ -36,7 +34,7 @@ def check_search_of_contents(operator: Operator) -> None:
     check_role(operator, ROLE_FOR_CONTENTS)
 
 
-def visible_to(operator: Operator, value: T) -> T:
+def visible_to[T](operator: Operator, value: T) -> T:
     return value if sees_contents(operator) else cast("T", _without_contents(value))
 
 
@@ -95,5 +93,5 @@ def _without_contents(value: Any) -> Any:
         return replace(value, **changed) if is_struct else changed
     if list in kind.__mro__ or tuple in kind.__mro__:
         shown = [_without_contents(each) for each in value]
-        return value if all(map(is_, value, shown)) else getattr(kind, "_make", kind)(shown)
+        return value if all(map(is_, value, shown, strict=True)) else getattr(kind, "_make", kind)(shown)
     return value

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
 import msgspec
@@ -27,8 +27,6 @@ from acemq.mq import AceMQ
 from acemq.ops.base.sources import SourceName, Sources
 from acemq.stores import OutboxKeeper
 
-T = TypeVar("T")
-
 PAGE_ROWS = 50
 REFRESH_HEADER = "acemq-refresh"
 MAX_RESULT_CHARACTERS = 600
@@ -46,7 +44,7 @@ _SECTIONS: tuple[tuple[str, str, tuple[SourceName, ...]], ...] = (
 )
 
 
-class RowWindow(msgspec.Struct, Generic[T], frozen=True):
+class RowWindow[T](msgspec.Struct, frozen=True):
     """One page of a list that was read whole."""
 
     rows: Sequence[T]
@@ -123,7 +121,7 @@ class Visit(msgspec.Struct, frozen=True):
         if self.is_refresh and self.readings.recent(COUNTS_KEPT_SECONDS / 2) is None:
             await self.snapshot()
 
-    def window(self, rows: Sequence[T], name: str = "from", size: int = PAGE_ROWS) -> RowWindow[T]:
+    def window[T](self, rows: Sequence[T], name: str = "from", size: int = PAGE_ROWS) -> RowWindow[T]:
         """`name`: the field that has the number of the first row."""
         start = self.fields.number(name) or 0
         start = start if start < len(rows) else 0
@@ -167,7 +165,7 @@ class Visit(msgspec.Struct, frozen=True):
         return redirect(self.request, with_query(self.tree or to, {"said": cut(said, MAX_RESULT_CHARACTERS)}))
 
 
-def _given(source: T | None, name: SourceName) -> T:
+def _given[T](source: T | None, name: SourceName) -> T:
     if source is None:
         raise HTTPException(404, f"This Deck has no {name}, which this address needs.")
     return source

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
-from typing import Any, ParamSpec, Self, TypeVar, overload
+from typing import Any, Self, overload
 
 from acemq._util.aio.daemons import is_in_last_finalizer
 from acemq._util.checks import check_kind
@@ -15,9 +15,6 @@ from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call, ConfiguredTask
 from acemq.jobs.values import CancelResult, JobRecord
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class BlockingJobs:
@@ -39,10 +36,12 @@ class BlockingJobs:
         self._has_opened = False
 
     @overload
-    def enqueue(self, task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+    def enqueue[**P, T](
+        self, task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[T]: ...
     @overload
-    def enqueue(self, task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
-    def enqueue(self, task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+    def enqueue[**P, T](self, task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+    def enqueue[**P](self, task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
         if isinstance(task, Call):
             raise ConfigurationError("enqueue() takes a task and its arguments; for task.call(), use enqueue_many()")
@@ -76,12 +75,12 @@ class BlockingJobs:
         _check_handle(handle)
         return self.run(lambda _: handle.wait(timeout))
 
-    def result(self, handle: JobHandle[T], timeout: Duration | None = None) -> T:
+    def result[T](self, handle: JobHandle[T], timeout: Duration | None = None) -> T:
         """Wait for the job, and return what its handler has returned. Raises what `JobHandle.result` does."""
         _check_handle(handle)
         return self.run(lambda _: handle.result(timeout))
 
-    def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
+    def run[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""
         self._note_opening()
         return self._runtime.call_from_thread(lambda: work(self._jobs))
@@ -95,7 +94,7 @@ class BlockingJobs:
         if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:
             self._runtime.call_from_thread(self._jobs.close)
 
-    def _write(self, runtime: JobRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
+    def _write[T](self, runtime: JobRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
         self._note_opening()
         return runtime.write_from_thread(lambda: work(self._jobs))
 

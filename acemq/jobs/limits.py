@@ -8,7 +8,7 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from itertools import islice
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 import msgspec
 from msgspec.structs import force_setattr
@@ -20,9 +20,6 @@ from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.values import Actor, Breaker, Rate, Retention
-
-E = TypeVar("E", bound=StrEnum)
-T = TypeVar("T")
 
 JOB_RETRY = RetryPolicy.exponential(5, first=timedelta(seconds=10), ceiling=timedelta(hours=1))
 """Default policy: five attempts, with waits of about 10, 20, 40 and 80 s."""
@@ -135,7 +132,7 @@ def check_list(option: str, texts: Iterable[str], limit: int | None = None) -> t
     return tuple(islice(texts, None if limit is None else limit + 1))
 
 
-def check_batch(calls: Iterable[T]) -> list[T]:
+def check_batch[T](calls: Iterable[T]) -> list[T]:
     """Return the calls of one batch. It reads at most one more than the limit, as the iterable may be endless."""
     given = list(islice(calls, BATCH_LIMIT + 1))
     if len(given) > BATCH_LIMIT:
@@ -143,7 +140,7 @@ def check_batch(calls: Iterable[T]) -> list[T]:
     return given
 
 
-def check_choice(option: str, value: str, choices: type[E]) -> E:
+def check_choice[E: StrEnum](option: str, value: str, choices: type[E]) -> E:
     try:
         return choices(value)
     except ValueError:
@@ -154,7 +151,7 @@ def check_function(option: str, function: Callable[..., object], *parameters: st
     """Refuse what cannot be called with these parameters. It would fail with each job."""
     try:
         signature_of(function, follow_wrapped=False).bind(*parameters)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise ConfigurationError(f"{option}={function!r} must be a function of ({', '.join(parameters)})") from None
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from acemq.ops.messages.dead_letters import DeadLetter
     from acemq.ops.outbox import RetiredRecord
 
-Facts: TypeAlias = list[tuple[str, object]]
+type Facts = list[tuple[str, object]]
 
 MAX_BODY_BYTES = 64 * 1024
 MAX_SHOWN_DEPENDENCIES = 5
@@ -78,7 +78,7 @@ def format_body(body: bytes, *, is_ascii: bool = False) -> str:
     if not cut:
         try:
             return _BEYOND_ASCII.sub(escaped, msgspec.json.format(part, indent=2).decode())
-        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
             pass
     try:
         return part.decode() + cut

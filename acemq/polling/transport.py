@@ -7,7 +7,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 from weakref import WeakSet
 
 from acemq._util.aio import Pauses, TaskSet, shielded
@@ -42,8 +42,6 @@ from acemq.polling.life_cycle import PollingLifeCycle
 from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
 from acemq.polling.topology import contains, find_differences, missing_parts, target_queues, unchanged
 from acemq.transports.base.topology import as_created, with_dead_letter_queues
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq.polling")
 
@@ -415,10 +413,10 @@ class PollingTransport(ABC):
             raise QueueMissing(f"there is no queue {queue!r}")
         self.__life_cycle.check_open()  # it may be closing by now
 
-    async def _run(self, work: Coroutine[Any, Any, T], within: timedelta = ANSWER_TIMEOUT) -> T:
+    async def _run[T](self, work: Coroutine[Any, Any, T], within: timedelta = ANSWER_TIMEOUT) -> T:
         return await self._wait_for(self._under_way.start(work), within)
 
-    async def _wait_for(self, task: asyncio.Task[T], within: timedelta) -> T:
+    async def _wait_for[T](self, task: asyncio.Task[T], within: timedelta) -> T:
         """Wait for a task without ever cancelling it. Raises an `AcemqError`."""
         try:
             async with asyncio.timeout(within.total_seconds()):

@@ -7,11 +7,10 @@ import logging
 from collections.abc import Callable, Hashable, Mapping
 from contextlib import suppress
 from datetime import timedelta
-from typing import TypeAlias
 
 log = logging.getLogger("acemq")
 
-Busy: TypeAlias = Callable[[], Mapping[Hashable, str]]
+type Busy = Callable[[], Mapping[Hashable, str]]
 """Returns the runs that do not wait for the clock, each with its name."""
 
 _MIN_PAUSE_SECONDS = 0.001

@@ -31,7 +31,7 @@ _TOTALS = (
     "FROM pg_stat_statements WHERE query !~ 'pg_stat_statements' AND query ~ '{}'"
 )
 
-Handler = Callable[[Order], Awaitable[None]]
+type Handler = Callable[[Order], Awaitable[None]]
 
 
 class Service(NamedTuple):
@@ -39,7 +39,7 @@ class Service(NamedTuple):
     life: aging.Life
 
 
-OpenService = Callable[[Task, Handler], AbstractAsyncContextManager[Service]]
+type OpenService = Callable[[Task, Handler], AbstractAsyncContextManager[Service]]
 
 
 def _engine(task: Task) -> AsyncEngine:

@@ -19,7 +19,7 @@ from benches.order import Order, new_order, orders
 from benches.running import Task
 
 ASYNCPG, PSYCOPG, PGBOUNCER = "asyncpg", "psycopg", "PgBouncer"
-Call = Callable[[], Awaitable[object]]
+type Call = Callable[[], Awaitable[object]]
 
 
 class Library(Protocol):

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-Column = Callable[[str], str]
+type Column = Callable[[str], str]
 """Returns a field in its usual spelling. Raises `ValueError` with what the field should be."""
 
 

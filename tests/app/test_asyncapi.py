@@ -37,7 +37,7 @@ class Amount(pydantic.BaseModel):
 
 class Price(pydantic.BaseModel):
     amount: Amount
-    parts: list["Price"] = []
+    parts: list[Price] = []
 
 
 APP = App("amqp://me:s3cret@broker.example:5671/shop", name="shop")

@@ -30,7 +30,7 @@ class Ended:
         return read
 
 
-Run = Callable[..., Awaitable[Ended]]
+type Run = Callable[..., Awaitable[Ended]]
 
 
 @pytest.fixture

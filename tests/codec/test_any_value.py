@@ -139,7 +139,7 @@ def test_a_value_arrives_equal_or_the_call_says_so(count, caplog):
         caplog.clear()
         try:
             arrived = asyncio.run(send(kind, value, codec))
-        except (EncodeError, JobRefusedError):
+        except EncodeError, JobRefusedError:
             return
         except DecodeError:
             assert "cannot be read" in caplog.text

@@ -80,7 +80,7 @@ def test_a_generic_class_takes_a_union():
 @dataclass
 class Chain:
     event: Paid | Refunded
-    next: "Chain | None"
+    next: Chain | None
 
 
 def test_a_record_that_contains_itself_keeps_the_classes_within():

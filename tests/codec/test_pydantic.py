@@ -5,7 +5,7 @@ from collections import deque
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Generic, Literal, TypedDict, TypeVar
+from typing import Annotated, Any, Literal, TypedDict
 from uuid import UUID, uuid4
 
 import msgspec
@@ -213,14 +213,11 @@ class Other(BaseModel):
 
 class Tree(BaseModel):
     items: deque[Annotated[Other | Watched, Field(discriminator="kind")]] = Field(default_factory=deque)
-    parent: "Tree | None" = None
-
-
-T = TypeVar("T")
+    parent: Tree | None = None
 
 
 @dataclass
-class Box(Generic[T]):
+class Box[T]:
     items: list[T]
 
 

@@ -3,7 +3,7 @@
 import pickle
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Annotated, Any, Generic, TypedDict, TypeVar
+from typing import Annotated, Any, TypedDict
 
 import msgspec
 import pydantic
@@ -11,8 +11,6 @@ import pytest
 
 from acemq import App, BatchPublishError, EncodeError, JsonCodec, MemoryOutboxStore, Topology, connect, one_of
 from acemq.testing import MessageHarness
-
-T = TypeVar("T")
 
 
 @dataclass
@@ -31,7 +29,7 @@ class Batch:
 
 
 @dataclass
-class Box(Generic[T]):
+class Box[T]:
     content: T
 
 
@@ -45,7 +43,7 @@ class Event(msgspec.Struct, tag=True): ...
 class Paid(Event): ...
 
 
-class Page(pydantic.BaseModel, Generic[T]):
+class Page[T](pydantic.BaseModel):
     items: list[T]
 
 

@@ -38,7 +38,7 @@ def environment(rabbitmq: RabbitMQ, postgres_url: str) -> dict[str, str]:
     }
 
 
-Django = Callable[[str], str]
+type Django = Callable[[str], str]
 
 
 @pytest.fixture

@@ -215,7 +215,7 @@ def same(found: Any, sent: Any) -> bool:
     if isinstance(sent, dict):
         return found.keys() == sent.keys() and all(same(found[name], value) for name, value in sent.items())
     if isinstance(sent, list):
-        return len(found) == len(sent) and all(map(same, found, sent))
+        return len(found) == len(sent) and all(map(same, found, sent, strict=True))
     return bool(found == sent)
 
 

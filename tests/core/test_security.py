@@ -168,7 +168,7 @@ def ours(authority: trustme.CA) -> trustme.LeafCert:
     return authority.issue_cert("svc.example")
 
 
-Write = Callable[[str, bytes], str]
+type Write = Callable[[str, bytes], str]
 
 
 @pytest.fixture

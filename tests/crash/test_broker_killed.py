@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(150)]
 
-Kind = Literal["classic", "quorum"]
+type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")
 
 

@@ -18,7 +18,7 @@ from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
 from tests.waiting import until, until_async
 
-Kind = Literal["classic", "quorum"]
+type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")
 
 

@@ -24,7 +24,7 @@ from tests.services import RabbitMQ
 from tests.waiting import until
 
 COUNT = 400
-Act = Callable[[], None]
+type Act = Callable[[], None]
 
 
 async def dead_letters(mq: AceMQ, queue: str) -> list[str]:

@@ -13,7 +13,7 @@ from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.waiting import NEVER, until, until_async
 
-Kind = Literal["classic", "quorum"]
+type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")
 
 

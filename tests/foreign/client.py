@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from struct import pack, unpack_from
-from typing import Any, NamedTuple, Self, TypeVar, cast
+from typing import Any, NamedTuple, Self, cast
 from urllib.parse import urlsplit
 
 import pika
@@ -21,8 +21,6 @@ from pika.exceptions import ChannelClosedByBroker
 from pika.spec import BasicProperties
 
 from tests.waiting import LIMIT_SECONDS
-
-F = TypeVar("F", bound=base.Frame)
 
 PROPERTIES = (
     *("content_type", "content_encoding", "delivery_mode", "priority", "correlation_id", "reply_to", "expiration"),
@@ -244,7 +242,7 @@ class Wire:
     def _send(self, method: base.Frame, channel: int = _CHANNEL) -> None:
         self._socket.sendall(frame.marshal(method, channel))
 
-    def _await(self, kind: type[F]) -> F:
+    def _await[F: base.Frame](self, kind: type[F]) -> F:
         number, payload = self._frame()
         assert number == _METHOD
         raw = _framed(_METHOD, payload)

@@ -68,7 +68,7 @@ async def _check(data, lists, visitor):
     try:
         cursor = _read(query)
         pages = [await jobs.read.page(Place.ACTIVE, after=cursor) for jobs, _ in lists]
-    except (HTTPException, ConfigurationError):
+    except HTTPException, ConfigurationError:
         statuses = (400, 414)
     else:
         statuses = (200,)

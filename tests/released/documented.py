@@ -52,7 +52,7 @@ def resolve(path):
         return pkgutil.resolve_name(path)
     except acemq.AcemqError:  # The name exists, and asks for a package such as django-tasks.
         return path
-    except (ImportError, AttributeError, ValueError):
+    except ImportError, AttributeError, ValueError:
         return None
 
 
@@ -72,7 +72,7 @@ def keywords_of(function):
         return set(function.__struct_fields__)
     try:
         parameters = inspect.signature(function).parameters
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return set()
     hints = " ".join(str(each.annotation) for each in parameters.values())
     unpacked = re.findall(r"Unpack\[(?:[\w.]+\.)?(\w+)", hints)

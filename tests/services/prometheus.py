@@ -94,5 +94,5 @@ class Prometheus(LocalServer):
     def _answers(self) -> bool:
         try:
             return self._get("/-/ready")[0] == 200
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return False

@@ -21,13 +21,11 @@ from functools import cache
 from itertools import islice
 from pathlib import Path
 from types import TracebackType
-from typing import Self, TypedDict, TypeVar
+from typing import Self, TypedDict
 
 from tests import processes
 from tests.lacking import CannotBeHad
 from tests.services.cleanup import cleanup_process
-
-S = TypeVar("S", bound="Server")
 
 LOOPBACK = "127.0.0.1"
 
@@ -225,7 +223,7 @@ class LocalServer(Server):
         return (self.home / "output").read_text(errors="replace")[-4000:]
 
 
-def nearest(what: str, *routes: Callable[[], S]) -> S:
+def nearest[S: "Server"](what: str, *routes: Callable[[], S]) -> S:
     """By the first route that leads there."""
     refusals: list[CannotBeHad] = []
     for route in routes:

@@ -34,7 +34,7 @@ BROKERS = ("memory", "leased", "rabbitmq3", "rabbitmq4")
 BUSY_SECONDS = 12
 """Most sends and events begin within this time, so that they meet."""
 
-_TROUBLES = ("fail", "fail", "fail", *(each for each in get_args(Trouble) if not each.endswith("_commit")))
+_TROUBLES = ("fail", "fail", "fail", *(each for each in get_args(Trouble.__value__) if not each.endswith("_commit")))
 _TROUBLES_OF_PULLS = ("fail", "fatal", "reject", "park", "release")
 
 _TROUBLES_OF_ONCE = ("refused_commit", "own_commit")
@@ -94,7 +94,7 @@ def _with_event_at_a_step(scenario, random):
     flow = scenario.flows[0]
     has_store = flow.is_idempotent or isinstance(flow, Stream)
     weights = {"store_call": 3 * has_store, "store_answer": 2 * flow.is_idempotent, "commit": 3 * scenario.has_database}
-    moment = random.choice([each for each in get_args(Moment) for _ in range(weights.get(each, 1))])
+    moment = random.choice([each for each in get_args(Moment.__value__) for _ in range(weights.get(each, 1))])
     possible = _kinds_for(scenario)
     event = _event(random, random.choice([kind for kind in _AT_MOMENTS if kind in possible]), scenario.processes)
     sends = [send for send in scenario.sends if send.flow == flow.name]
@@ -253,7 +253,7 @@ def _kinds_for(scenario):
         "skip": has_trouble and any(map(keeps_places, flows)),
         "rewind": has_trouble and any(isinstance(flow, Pipeline) for flow in flows),
     }
-    return [kind for kind in get_args(EventKind) for _ in range(weights.get(kind, 1))]
+    return [kind for kind in get_args(EventKind.__value__) for _ in range(weights.get(kind, 1))]
 
 
 def _replays_during_faults(random, events):

@@ -8,11 +8,11 @@ from __future__ import annotations
 from dataclasses import dataclass, fields, replace
 from typing import ClassVar, Literal
 
-Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4", "aws"]
+type Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4", "aws"]
 
-Reader = Literal["consume", "batches", "receive", "pull", "once"]
+type Reader = Literal["consume", "batches", "receive", "pull", "once"]
 
-Trouble = Literal[
+type Trouble = Literal[
     "fail",
     "fatal",
     "excepted",  # an error that the policy names in `except_for`
@@ -30,7 +30,7 @@ Trouble = Literal[
     "undecodable",  # until the event `repair`
 ]
 
-EventKind = Literal[
+type EventKind = Literal[
     # Of the broker and the stores
     "cut",
     "lost_confirm",
@@ -60,7 +60,7 @@ EventKind = Literal[
     "rewind",  # replays the dead letters of a pipeline into its first step
 ]
 
-Moment = Literal["copy", "delivery", "acknowledgement", "result", "store_call", "store_answer", "commit"]
+type Moment = Literal["copy", "delivery", "acknowledgement", "result", "store_call", "store_answer", "commit"]
 """A step of a process: at the broker, at the end of a handler, or at a store."""
 
 ALWAYS = 1_000_000

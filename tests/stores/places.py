@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, TypeAlias
+from typing import Any
 from unittest.mock import patch
 
 import pytest
@@ -35,7 +35,7 @@ from acemq.stores.redis import idempotency as redis_idempotency
 from acemq.stores.sql import store_engine
 from tests.services import MariaDB, RedisServer
 
-Outbox: TypeAlias = DbOutboxStore | MemoryOutboxStore
+type Outbox = DbOutboxStore | MemoryOutboxStore
 DATABASES = ("sqlite", "postgresql", "mariadb")
 
 DRIVERS = {

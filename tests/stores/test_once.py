@@ -39,7 +39,7 @@ from tests.stores.places import Sql
 from tests.waiting import until, until_async
 
 AT_ONCE = RetryPolicy.fixed(3, timedelta())
-Work = Callable[[Message[int], UnitOfWork], Any]
+type Work = Callable[[Message[int], UnitOfWork], Any]
 
 
 class Shop:

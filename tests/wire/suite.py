@@ -7,7 +7,7 @@ import json
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, ClassVar, TypeAlias
+from typing import Any, ClassVar
 
 import pytest
 
@@ -18,9 +18,9 @@ FIXTURES = Path(__file__).parents[2] / "fixtures" / "wire"
 
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 
-Values: TypeAlias = dict[str, Any]
-Op: TypeAlias = Callable[[Values], Values | Awaitable[Values]]
-Back: TypeAlias = Callable[[Values, Values], None]
+type Values = dict[str, Any]
+type Op = Callable[[Values], Values | Awaitable[Values]]
+type Back = Callable[[Values, Values], None]
 
 
 class Suite:

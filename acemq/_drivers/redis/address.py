@@ -21,7 +21,7 @@ from acemq.core.security import Credentials, Tls
 from acemq.core.security.url_settings import split_tls
 from acemq.errors import ConfigurationError
 
-Mode = Literal["standalone", "sentinel", "cluster"]
+type Mode = Literal["standalone", "sentinel", "cluster"]
 
 _MODES: dict[str, Mode] = {"": "standalone", "sentinel": "sentinel", "cluster": "cluster"}
 _NODE = re.compile(

@@ -23,7 +23,7 @@ from .driver import RedisPyConnection
 from .errors import ReplyLost, ends_connection, parse_error, translate
 from .scripts import LuaScript
 
-Argument = bytes | str | int | float
+type Argument = bytes | str | int | float
 
 CONNECT_SECONDS = 5.0
 REPLY_SECONDS = 10.0

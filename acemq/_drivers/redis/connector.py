@@ -25,7 +25,7 @@ from .errors import ReplyLost, with_tls_advice
 
 log = logging.getLogger("acemq.redis")
 
-ConnectionCheck = Callable[[RedisConnection], Awaitable[object]]
+type ConnectionCheck = Callable[[RedisConnection], Awaitable[object]]
 
 PING_SECONDS = 10.0
 """Pause between two checks of a connection that only listens."""

@@ -30,7 +30,7 @@ SENTINEL_PAUSE_SECONDS = (1.0, 5.0)
 REFUSED_PAUSE_SECONDS = 30.0
 """Pause after a sentinel has refused the subscription."""
 
-Shards = dict[int, list[RedisNode]]
+type Shards = dict[int, list[RedisNode]]
 """The primary and its replicas, by the first slot of their range."""
 
 

@@ -78,7 +78,7 @@ async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
     _check_role(info, server, mode)
     try:
         setting: list[bytes] = await connection.call("CONFIG", "GET", "appendfsync")
-    except (AccessDenied, CommandRefused):  # most hosting providers forbid CONFIG
+    except AccessDenied, CommandRefused:  # most hosting providers forbid CONFIG
         setting = []
     return RedisFacts(
         version=version,

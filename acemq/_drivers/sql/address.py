@@ -202,7 +202,7 @@ def _split(scheme: str, rest: str) -> sa.URL:
     try:
         if name == "sqlite" or not splits_password:
             return sa.make_url(f"{scheme}://{rest}")
-    except (ArgumentError, ValueError):
+    except ArgumentError, ValueError:
         pass
     raise ConfigurationError(
         f"this is not the URL of a database; write {name}://user:password@host/database, and in a password "
@@ -218,7 +218,7 @@ def making_engine(url: sa.URL) -> Generator[None]:
             yield
     except ConfigurationError:
         raise
-    except (ArgumentError, ValueError):  # its text may show a password
+    except ArgumentError, ValueError:  # its text may show a password
         parts = ", ".join(["the scheme", *sorted(url.query)])
         raise ConfigurationError(f"SQLAlchemy refuses a value in the URL; correct one of these: {parts}") from None
 
@@ -228,6 +228,6 @@ def needing_driver(scheme: str) -> Generator[None]:
     """Turn a failed import of a driver into the error that names the extra."""
     try:
         yield
-    except (ModuleNotFoundError, NoSuchModuleError):
+    except ModuleNotFoundError, NoSuchModuleError:
         extra = {"postgresql": "postgres", "sqlite": "sql"}.get(scheme.partition("+")[0], "mysql")
         raise MissingExtraError(f"{scheme}://", extra) from None

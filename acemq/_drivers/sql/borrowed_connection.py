@@ -10,7 +10,7 @@ from functools import lru_cache, partial
 from importlib import import_module
 from inspect import isawaitable
 from operator import attrgetter
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import msgspec
 import sqlalchemy as sa
@@ -20,9 +20,9 @@ from sqlalchemy.util import LRUCache, await_only
 from .caller_transaction import driver_name, sqlite_connection
 from .statements import decode_text
 
-_Result: TypeAlias = tuple[Any, int, Sequence[Any]]
+type _Result = tuple[Any, int, Sequence[Any]]
 """The description of the columns (`None` without a result set), the number of changed rows, and the rows."""
-_Run: TypeAlias = Callable[[Any, str, Any, bool], _Result]
+type _Run = Callable[[Any, str, Any, bool], _Result]
 """Runs a statement on a connection, once or for many rows. Rows are tuples, whatever the caller has configured."""
 _CONNECTION = "acemq_connection"
 

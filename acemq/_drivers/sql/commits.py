@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from typing import TypeAlias
 from weakref import WeakKeyDictionary
 
 from sqlalchemy import Connection
@@ -14,9 +13,9 @@ from sqlalchemy.orm import Session, SessionTransaction
 from .hooks import add_hook
 from .session_hooks import add_session_hook
 
-Committer: TypeAlias = Session | Connection | None
+type Committer = Session | Connection | None
 """The object that reports the commit. `None` for a connection of a driver, which reports nothing."""
-_Wake: TypeAlias = tuple[asyncio.AbstractEventLoop, Callable[..., object], tuple[Hashable, ...]]
+type _Wake = tuple[asyncio.AbstractEventLoop, Callable[..., object], tuple[Hashable, ...]]
 
 _WAITING: WeakKeyDictionary[Session | Connection, dict[_Wake, None]] = WeakKeyDictionary()
 """Calls that wait for the end of the current transaction, in order."""

@@ -10,7 +10,6 @@ import asyncio
 import random
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager, nullcontext, suppress
-from typing import TypeAlias, TypeVar
 from weakref import WeakValueDictionary
 
 import sqlalchemy as sa
@@ -25,8 +24,7 @@ from .dialects import DIALECTS, ErrorKind
 from .engines import connecting, connection_of
 from .file_forks import between_forks, refuse_inherited
 
-R = TypeVar("R")
-Work: TypeAlias = Callable[[sa.Connection], R]
+type Work[R] = Callable[[sa.Connection], R]
 
 MAX_TRIES = 5
 FIRST_PAUSE_SECONDS = 0.02
@@ -39,7 +37,7 @@ _free_threads: WeakValueDictionary[tuple[int, int], asyncio.Semaphore] = WeakVal
 """The key is the ids of an event loop and a synchronous engine. An entry lasts while they have calls under way."""
 
 
-async def retry_transaction(
+async def retry_transaction[R](
     attempt: Callable[[], Awaitable[R]],
     is_retried: Callable[[Exception], bool],
     engine: AsyncEngine | sa.Engine | None = None,
@@ -63,7 +61,7 @@ async def retry_transaction(
         tries += 1
 
 
-async def run_transaction(
+async def run_transaction[R](
     engine: AsyncEngine | sa.Engine, begin: Callable[[sa.Connection], AbstractContextManager[object]], work: Work[R]
 ) -> R:
     """Run `work` once, on a connection of the pool. A synchronous engine runs it in a thread.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from enum import Enum, auto
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 from sqlalchemy import exc
@@ -14,7 +14,7 @@ from acemq.errors import ConfigurationError
 
 from .errors import MISSING_IN_SQLITE, error_code, error_text, is_refused_login, is_server_full
 
-DatabaseKind: TypeAlias = Literal["postgresql", "mysql", "sqlite"]
+type DatabaseKind = Literal["postgresql", "mysql", "sqlite"]
 """Databases whose statements are alike. MariaDB is of the kind of MySQL."""
 
 

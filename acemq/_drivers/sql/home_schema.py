@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from contextvars import Context
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -26,7 +26,7 @@ from .database import drop_idle, run_transaction
 from .dialects import DatabaseKind
 from .own_pool import with_own_pool
 
-Query: TypeAlias = Callable[[sa.TextClause, dict[str, Any]], Sequence[Any]]
+type Query = Callable[[sa.TextClause, dict[str, Any]], Sequence[Any]]
 """Runs a statement, and returns its rows."""
 
 _COPIES = sa.text("""

@@ -11,12 +11,12 @@ import operator
 import threading
 from collections.abc import Callable, Mapping
 from functools import cache, partial
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 from weakref import ref
 
 from sqlalchemy import Connection, Dialect, Pool, PoolProxiedConnection, event
 
-Moment: TypeAlias = Literal[
+type Moment = Literal[
     "before_statement",
     "after_statement",
     "before_join",
@@ -26,7 +26,7 @@ Moment: TypeAlias = Literal[
     "after_release",
     "before_rollback_to_savepoint",
 ]
-Hook: TypeAlias = Callable[..., object]
+type Hook = Callable[..., object]
 """It gets the connection. The hooks of a statement also get the cursor and the text."""
 
 CALL = "acemq.call"

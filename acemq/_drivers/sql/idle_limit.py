@@ -5,14 +5,11 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager
 from functools import partial
-from typing import TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from .database import Work
-
-R = TypeVar("R")
 
 IDLE_SECONDS = 15
 """How long a server waits for the client between two statements."""
@@ -71,12 +68,12 @@ def _lift_limit(connection: sa.Connection) -> None:
         connection.rollback()
 
 
-def with_idle_limit(work: Work[R], seconds: int | None = None) -> Work[R]:
+def with_idle_limit[R](work: Work[R], seconds: int | None = None) -> Work[R]:
     """Give work on a private pool the limit. A file has no such limit, and autocommit holds no lock while idle."""
     return partial(_run_limited, work, seconds)
 
 
-def _run_limited(work: Work[R], seconds: int | None, connection: sa.Connection) -> R:
+def _run_limited[R](work: Work[R], seconds: int | None, connection: sa.Connection) -> R:
     name = connection.dialect.name
     level = connection.get_execution_options().get("isolation_level")
     if name == "sqlite" or (name, level) == ("postgresql", "AUTOCOMMIT"):

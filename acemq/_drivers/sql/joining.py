@@ -5,7 +5,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Protocol, TypeAlias, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from sqlalchemy import URL, Connection, Engine, table, update
 from sqlalchemy.exc import InvalidRequestError, UnboundExecutionError
@@ -30,10 +30,9 @@ class DriverConnection(Protocol):
     def cursor(self, *args: Any, **options: Any) -> Any: ...
 
 
-R = TypeVar("R")
-AsyncTransaction: TypeAlias = AsyncSession | AsyncConnection | async_scoped_session[Any] | DriverConnection
-SyncTransaction: TypeAlias = Session | Connection | scoped_session[Any] | DriverConnection
-CallerWork: TypeAlias = Callable[[Connection, Committer], R]
+type AsyncTransaction = AsyncSession | AsyncConnection | async_scoped_session[Any] | DriverConnection
+type SyncTransaction = Session | Connection | scoped_session[Any] | DriverConnection
+type CallerWork[R] = Callable[[Connection, Committer], R]
 
 _ASYNC_KINDS = "an AsyncSession, an AsyncConnection, nor an async connection of asyncpg, psycopg, aiosqlite or asyncmy"
 _SYNC_KINDS = "a Session, a Connection, nor a connection of psycopg, sqlite3, PyMySQL or mysqlclient"
@@ -86,7 +85,7 @@ class CallerTransactions:
         self._warn = warn or self._warn_once
         self._has_warned = False
 
-    async def join(self, within: object, work: CallerWork[R]) -> R:
+    async def join[R](self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, async_scoped_session) else within
         if isinstance(given, AsyncSession | AsyncConnection):
             return await given.run_sync(self._run, work)
@@ -96,14 +95,14 @@ class CallerTransactions:
             raise self._wrong_type(given, _ASYNC_KINDS, advice)
         return await greenlet_spawn(self._run, given, work)
 
-    def join_sync(self, within: object, work: CallerWork[R]) -> R:
+    def join_sync[R](self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, scoped_session) else within
         if not _is_sync(given):
             advice = "await the method without _sync" if _is_async(given) else f"{_ADVICE}; {_DJANGO_ADVICE}"
             raise self._wrong_type(given, _SYNC_KINDS, advice)
         return self._run(given, work)
 
-    async def join_either(self, given: object, work: CallerWork[R]) -> R:
+    async def join_either[R](self, given: object, work: CallerWork[R]) -> R:
         """Take asynchronous and synchronous objects. No scoped session: this may not be the caller's thread."""
         if _is_async(given):
             return await self.join(given, work)
@@ -114,7 +113,7 @@ class CallerTransactions:
     def _wrong_type(self, given: object, kinds: str, advice: str) -> ConfigurationError:
         return ConfigurationError(f"{self._argument} is of type {type(given).__name__}: neither {kinds}; {advice}")
 
-    def _run(self, given: object, work: CallerWork[R]) -> R:
+    def _run[R](self, given: object, work: CallerWork[R]) -> R:
         if not isinstance(given, Session | Connection):
             note_write(given)
             return work(self._borrow(given), None)

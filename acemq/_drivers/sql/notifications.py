@@ -6,7 +6,7 @@ import asyncio
 import random
 from collections.abc import Callable, Hashable
 from contextlib import AsyncExitStack, suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 from sqlalchemy.exc import DBAPIError
@@ -30,7 +30,7 @@ _SESSION = (
     "(SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid())"
 )
 
-Notify: TypeAlias = Callable[[str | None], None]
+type Notify = Callable[[str | None], None]
 """Gets the payload of a notification. `None`: it listens from this moment, and there may be earlier work."""
 
 

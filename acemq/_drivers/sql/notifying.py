@@ -17,7 +17,7 @@ import logging
 import operator
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from sqlalchemy import Connection
 from sqlalchemy.util import await_only
@@ -29,9 +29,9 @@ from .install_lock import stable_hash
 
 log = logging.getLogger("acemq.sql")
 
-NotifyLater: TypeAlias = Callable[[str, str], None]
+type NotifyLater = Callable[[str, str], None]
 """Sends a notification after the commit of the open transaction. It gets the channel and the payload."""
-_Unsent: TypeAlias = set[tuple[str, str]]
+type _Unsent = set[tuple[str, str]]
 
 UNSENT = "unsent"
 """The value of `notify_if_alone` if it has not notified."""

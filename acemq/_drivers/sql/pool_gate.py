@@ -7,15 +7,12 @@ import logging
 from collections import deque
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext, suppress
-from typing import TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from .database import CLOSE_SECONDS, run_transaction
 from .errors import advice_for, error_text, is_refused_login, is_server_full
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq.sql")
 
@@ -51,7 +48,7 @@ class PoolGate:
         self._growth: asyncio.TimerHandle | None = None
         self._resized_at = self._refused_at = self._logged_at = _LONG_AGO
 
-    async def run(self, call: Callable[[], Awaitable[T]]) -> T:
+    async def run[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Run a call that takes one connection. A refused login fails it only if it had the pool to itself."""
         loop = asyncio.get_running_loop()
         self._loop = self._loop or loop

@@ -8,15 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, get_args
 
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
-SessionEvent: TypeAlias = Literal[
-    "after_begin", "before_commit", "after_commit", "after_rollback", "after_transaction_end"
-]
-Hook: TypeAlias = Callable[..., object]
+type SessionEvent = Literal["after_begin", "before_commit", "after_commit", "after_rollback", "after_transaction_end"]
+type Hook = Callable[..., object]
 """It gets the arguments of SQLAlchemy's event."""
 
 AFTER_EACH_BEGIN: list[Hook] = []
@@ -52,5 +50,5 @@ def _call_hooks(name: SessionEvent, session: Session, *arguments: object) -> Non
             hook(session, *arguments)
 
 
-for _name in get_args(SessionEvent):
+for _name in get_args(SessionEvent.__value__):
     event.listen(Session, _name, partial(_call_hooks, _name))

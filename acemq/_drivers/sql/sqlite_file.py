@@ -8,7 +8,7 @@ import sqlite3
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Literal, TypeAlias, TypeVar, cast
+from typing import Literal, cast
 
 import sqlalchemy as sa
 
@@ -20,8 +20,7 @@ from acemq.core.direct_calls import unwatched
 
 log = logging.getLogger("acemq.sql")
 
-T = TypeVar("T")
-Durability: TypeAlias = Literal["power", "process"]
+type Durability = Literal["power", "process"]
 """The failure that a commit survives."""
 
 BUSY_SECONDS = 5.0
@@ -48,7 +47,7 @@ class SqliteFile:
             self.close()
             raise
 
-    def run(self, work: Callable[[sa.Connection], T], read_only: bool = False) -> T:
+    def run[T](self, work: Callable[[sa.Connection], T], read_only: bool = False) -> T:
         """Run `work` in a transaction and commit it."""
         try:
             with self._connection.begin():
@@ -93,7 +92,7 @@ class FileThread:
         self._kept: _KeptFile
         """A thread may outlast `close`, so its successor gets a new one."""
 
-    async def call(self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
+    async def call[T](self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
         if self._thread is None:
             self._kept = _KeptFile(self._open_file)
             self._thread = SingleThreadExecutor(self._name)
@@ -119,7 +118,7 @@ class _KeptFile:
         self.path = ""
         close_during_forks(self)
 
-    def call(self, work: Callable[[SqliteFile], T], reopen: bool) -> T:
+    def call[T](self, work: Callable[[SqliteFile], T], reopen: bool) -> T:
         with between_forks():
             if reopen:
                 self.close_idle()
@@ -148,7 +147,7 @@ class _KeptFile:
         return file is not None
 
 
-def _retry_while_locked(call: Callable[[], T]) -> T:
+def _retry_while_locked[T](call: Callable[[], T]) -> T:
     """Try again while the file is locked: unlike other statements, the change to WAL does not wait."""
     deadline = time.monotonic() + BUSY_SECONDS
     while True:

@@ -45,7 +45,7 @@ class TableNames(msgspec.Struct, frozen=True):
         return text
 
 
-Row = Sequence[Any]
+type Row = Sequence[Any]
 """Values in the order of the statement's columns."""
 
 

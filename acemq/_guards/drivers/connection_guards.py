@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, partial, wraps
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 from weakref import WeakKeyDictionary
 
 from acemq._guards.drivers.subclasses import Method, wrapping_subclass
@@ -18,7 +18,7 @@ from acemq._guards.started_work import REFUSED, STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
 from acemq.errors import AcemqError
 
-Exchange: TypeAlias = Generator[Any, Any, Any]
+type Exchange = Generator[Any, Any, Any]
 """psycopg makes each exchange with the server in such a generator."""
 
 WRITE_LOCKS = (
@@ -53,7 +53,7 @@ def guard_of(connection: object, work: StartedWork) -> Guard | None:
     if not hasattr(type(connection), "is_guarded_by_acemq"):
         try:
             connection.__class__ = _guarded_class(cast("Any", type(connection)), names)
-        except (TypeError, AttributeError):
+        except TypeError, AttributeError:
             return None
     return _GUARDS.setdefault(work, {}).setdefault(id(connection), Guard(connection))
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import wraps
-from typing import Any, TypeAlias
+from typing import Any
 
 from acemq._util.inspection import is_async
 
-Method: TypeAlias = Callable[..., Any]
+type Method = Callable[..., Any]
 
 
 def wrapping_subclass(base: type, wrappers: Mapping[str, Method], mark: str) -> type:

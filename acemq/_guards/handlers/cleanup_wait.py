@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from acemq._guards.started_work import PoolCall, StartedWork
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.waits import waiting_in_block
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT, HandlerTimeLimit
 
-Left: TypeAlias = PoolCall | asyncio.Task[Any]
+type Left = PoolCall | asyncio.Task[Any]
 
 log = logging.getLogger("acemq")
 

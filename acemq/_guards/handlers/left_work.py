@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
 from itertools import product
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._guards.handlers.cleanup_wait import CleanupWait, Left, end_of
 from acemq._guards.handlers.interrupts import Interrupts
@@ -26,8 +26,6 @@ from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
 from acemq.errors import AcemqError
 
-T = TypeVar("T")
-
 _WAIT_SECONDS = 30.0
 _CANCELLED_WAIT_SECONDS = 3.0
 """A job is abandoned 5 s after its cancellation. It waits for its threads anyway, so this limit is for tasks."""
@@ -41,7 +39,7 @@ def prepare_for_left_work() -> None:
         follow_writes()
 
 
-async def with_left_work(
+async def with_left_work[T](
     call: Awaitable[T],
     dependencies: Sequence[object],
     is_success: Callable[[T], bool] = lambda _: True,

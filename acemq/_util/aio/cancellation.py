@@ -8,12 +8,11 @@ import sys
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq.errors import AcemqError
 
-T = TypeVar("T")
-_Errors = type[BaseException] | tuple[type[BaseException], ...]
+type _Errors = type[BaseException] | tuple[type[BaseException], ...]
 
 CANCEL_AGAIN_SECONDS = 1.0
 
@@ -39,7 +38,7 @@ async def end_task(task: asyncio.Task[Any]) -> None:
         await asyncio.wait((task,), timeout=CANCEL_AGAIN_SECONDS)
 
 
-def shielded(work: Awaitable[T], *, expected: _Errors = (AcemqError, OSError)) -> asyncio.Future[T]:
+def shielded[T](work: Awaitable[T], *, expected: _Errors = (AcemqError, OSError)) -> asyncio.Future[T]:
     """Wait for `work`, which goes on if the caller is cancelled. The caller then stops waiting at once.
 
     A failure that comes after that is logged as an error, unless it is `expected`. `asyncio.shield` reports all of them
@@ -83,7 +82,7 @@ class _LogUnexpected:
             log.error("work failed inside the library after its caller had stopped waiting", exc_info=error)
 
 
-async def run_to_end(work: Coroutine[Any, Any, T]) -> T:
+async def run_to_end[T](work: Coroutine[Any, Any, T]) -> T:
     """Run `work` in a task of its own and wait as `wait_until_done` does."""
     task = asyncio.ensure_future(work)
     await wait_until_done(task)

@@ -6,12 +6,10 @@ import asyncio
 import sys
 from collections.abc import Coroutine
 from contextvars import Context
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def start_eagerly(
+def start_eagerly[T](
     work: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop, *, name: str, context: Context
 ) -> asyncio.Task[T]:
     """Start a task and return once it has ended or waits for the first time. Call it in a task of `loop`."""

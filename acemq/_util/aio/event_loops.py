@@ -7,13 +7,12 @@ import sys
 from collections.abc import Callable, Coroutine
 from contextlib import closing
 from importlib import import_module
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, cast
 
 from acemq._util.urls import read_variable
 from acemq.errors import ConfigurationError, MissingExtraError
 
-T = TypeVar("T")
-_LoopFactory: TypeAlias = Callable[[], asyncio.AbstractEventLoop]
+type _LoopFactory = Callable[[], asyncio.AbstractEventLoop]
 
 LOOP_VARIABLE = "ACEMQ_LOOP"
 
@@ -41,18 +40,18 @@ def _uvloop() -> _LoopFactory:
         raise MissingExtraError(f"{LOOP_VARIABLE}=uvloop", "uvloop") from None
 
 
-def run_in_chosen_loop(work: Coroutine[Any, Any, T]) -> T:
+def run_in_chosen_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Do what `asyncio.run` does, in a loop of the chosen kind."""
     with closing(work):  # After a wrong setting, Python would also warn that it was never awaited.
         return _run(work, chosen_loop())
 
 
-def run_in_driver_loop(work: Coroutine[Any, Any, T]) -> T:
+def run_in_driver_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Do what `asyncio.run` does, for acemq's own calls to a server. Each driver accepts this loop."""
     return _run(work, asyncio.SelectorEventLoop if sys.platform == "win32" else None)
 
 
-def _run(work: Coroutine[Any, Any, T], factory: _LoopFactory | None) -> T:
+def _run[T](work: Coroutine[Any, Any, T], factory: _LoopFactory | None) -> T:
     if factory is None:
         return asyncio.run(work)
     with asyncio.Runner(loop_factory=factory) as runner:

@@ -5,16 +5,14 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
-
-T = TypeVar("T")
 
 _resets: WeakKeyDictionary[Any, Callable[[Any], None]] = WeakKeyDictionary()
 _kept: list[object] = []
 
 
-def after_fork(owner: T, reset: Callable[[T], None]) -> None:
+def after_fork[T](owner: T, reset: Callable[[T], None]) -> None:
     """Call `reset(owner)` in each forked child, as long as the owner exists."""
     _resets[owner] = reset
 

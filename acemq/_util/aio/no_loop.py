@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Coroutine
 from contextlib import closing
-from typing import Any, TypeVar, cast
-
-R = TypeVar("R")
+from typing import Any, cast
 
 
-def run_at_once(work: Coroutine[Any, Any, R]) -> R:
+def run_at_once[R](work: Coroutine[Any, Any, R]) -> R:
     """Return the result of a coroutine that never suspends. It may block the current thread instead."""
     with closing(work):
         try:

@@ -6,14 +6,12 @@ import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Generator
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, Self, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from acemq.errors import ClosedError
 
-T = TypeVar("T")
 
-
-class Opening(Generic[T]):
+class Opening[T]:
     """An object that is not open yet. `await` opens it; `async with` opens it and closes it at the end.
 
     Until then nothing happens. Opening it twice raises `ClosedError`. An `Opening` that is never opened warns, as a
@@ -21,9 +19,11 @@ class Opening(Generic[T]):
     """
 
     def __init__(self, what: str, open: Callable[[], Awaitable[T]], close: Callable[[T], Awaitable[object]]) -> None:
-        self._what, self._open, self._close = what, open, close
+        self._what, self._open = what, open
         self._used = False
-        self._opened: list[T] = []
+        # With `T` in these two, type checkers would take this class as invariant, and `Pipeline` with it.
+        self._close: Callable[[Any], Awaitable[object]] = close
+        self._opened: list[Any] = []
 
     def __await__(self) -> Generator[Any, None, T]:
         if self._used:

@@ -11,15 +11,12 @@ from concurrent.futures import Future
 from contextlib import suppress
 from contextvars import Context
 from functools import partial
-from typing import TypeVar
 
 from acemq._util.aio.daemons import is_in_last_finalizer, paused_at_exit
 from acemq._util.aio.event_loops import chosen_loop
 from acemq._util.aio.greenlets import start_in_real_thread
 from acemq._util.aio.log_thread import LogThread
 from acemq.errors import ClosedError, LoopError
-
-T = TypeVar("T")
 
 _LOOP_CHECK_SECONDS = 1.0
 """How often a waiting call checks that its event loop still runs."""
@@ -58,7 +55,7 @@ class Portal:
         """Whether this is a forked child, in which the loop does not run."""
         return os.getpid() != self._process
 
-    def call(self, work: Callable[[], Awaitable[T]]) -> T:
+    def call[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Return or raise what `work` does. A `KeyboardInterrupt` cancels `work` and is raised once that has ended.
 
         `work` runs in the context of the caller: in a handler, what it publishes is correlated with the message.
@@ -91,7 +88,7 @@ class Portal:
             done.exception()
             raise
 
-    def _result_of(self, done: Future[T], cancel: Callable[[], None]) -> T:
+    def _result_of[T](self, done: Future[T], cancel: Callable[[], None]) -> T:
         unanswered: list[None] = []
         while True:
             try:
@@ -136,7 +133,9 @@ class LoopEndedError(Exception):
     """The other event loop has stopped, or has cancelled the call."""
 
 
-async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]], *, is_patient: bool = False) -> T:
+async def call_in[T](
+    loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]], *, is_patient: bool = False
+) -> T:
     """Await `work` in that loop, in the context of the caller. Cancelling the caller cancels `work`.
 
     Unless the caller `is_patient`, a loop that stays blocked is a `LoopError`: it may be waiting for the caller.
@@ -196,7 +195,7 @@ async def has_stopped(loop: asyncio.AbstractEventLoop) -> bool:
     return True
 
 
-def _hand_over(outcome: Future[T], if_cancelled: Callable[[], Exception], task: asyncio.Task[T]) -> None:
+def _hand_over[T](outcome: Future[T], if_cancelled: Callable[[], Exception], task: asyncio.Task[T]) -> None:
     error = if_cancelled() if task.cancelled() else task.exception()
     if not outcome.set_running_or_notify_cancel():
         return

@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from operator import call
-from typing import Protocol, TypeVar
-
-R = TypeVar("R")
+from typing import Protocol
 
 
 class ThreadScope(Protocol):
-    def __call__(self, function: Callable[[], R], /) -> R: ...
+    def __call__[R](self, function: Callable[[], R], /) -> R: ...
 
 
 class RunScope:

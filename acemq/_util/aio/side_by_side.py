@@ -4,15 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TypeVar
 
 from acemq._util.aio.cancellation import wait_until_done
 
-T = TypeVar("T")
-R = TypeVar("R")
 
-
-async def side_by_side(do: Callable[[T], Awaitable[R]], items: Sequence[T], *, most: int) -> list[R]:
+async def side_by_side[T, R](do: Callable[[T], Awaitable[R]], items: Sequence[T], *, most: int) -> list[R]:
     """Call `do` for each item, with at most `most` calls at once. Return the results in the order of the items.
 
     It fails as a loop would: no call begins after a failure, and the error is that of the first item that has failed.

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
 def mark_as_read(done: asyncio.Future[Any]) -> None:
@@ -28,7 +26,7 @@ class TaskSet(set[asyncio.Task[Any]]):
         super().__init__()
         self._on_error = on_error
 
-    def start(self, work: Coroutine[Any, Any, T], name: str | None = None) -> asyncio.Task[T]:
+    def start[T](self, work: Coroutine[Any, Any, T], name: str | None = None) -> asyncio.Task[T]:
         task = asyncio.create_task(work, name=name)
         self.add(task)
         task.add_done_callback(self._ended)

@@ -11,15 +11,14 @@ from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from acemq._util.aio.exit_hooks import before_pools_close
 from acemq._util.aio.threads import call_handler, make_calls
 
 log = logging.getLogger("acemq")
 
-R = TypeVar("R")
-_Calls: TypeAlias = "SimpleQueue[Callable[[], None] | None]"
+type _Calls = SimpleQueue[Callable[[], None] | None]
 """`None` ends all threads of the queue."""
 
 EXIT_WAIT_SECONDS = 30.0
@@ -41,7 +40,7 @@ class ThreadPool:
         self._free = asyncio.Semaphore(most)
         self._is_closed = False
 
-    async def start(self, call: Callable[[], R]) -> asyncio.Future[R]:
+    async def start[R](self, call: Callable[[], R]) -> asyncio.Future[R]:
         """Return when a thread has taken the call; the future has its outcome.
 
         It runs in the context of the caller. `RuntimeError`: the pool is closed, or the program ends.
@@ -67,7 +66,7 @@ class ThreadPool:
         self._running += 1
         return True
 
-    def _submit(self, call: Callable[[], R]) -> asyncio.Future[R]:
+    def _submit[R](self, call: Callable[[], R]) -> asyncio.Future[R]:
         loop = asyncio.get_running_loop()
         context = copy_context()
         future: asyncio.Future[R] = loop.create_future()

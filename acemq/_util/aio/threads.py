@@ -9,15 +9,11 @@ from concurrent.futures import Executor, Future
 from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
-from typing import ParamSpec, TypeVar
 
 from acemq._util.aio.run_scope import run_scope
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
-
-def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:
+def run_in_own_thread[R](call: Callable[[], R], name: str) -> Future[R]:
     """Call the function in a new daemon thread, for which the end of the program does not wait.
 
     The event loop's own threads may all be busy, and take no calls once the main thread has ended.
@@ -29,7 +25,7 @@ def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:
     return outcome
 
 
-async def in_own_thread(call: Callable[[], R], name: str) -> R:
+async def in_own_thread[R](call: Callable[[], R], name: str) -> R:
     """Make the call in a thread. Unlike with `asyncio.to_thread`, it never waits behind the calls of the program."""
     return await asyncio.wrap_future(run_in_own_thread(call, name))
 
@@ -45,7 +41,7 @@ class SingleThreadExecutor(Executor):
         self._is_shut = False
         threading.Thread(target=make_calls, args=(self._calls,), name=name, daemon=True).start()
 
-    def submit(self, fn: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
+    def submit[**P, R](self, fn: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
         outcome: Future[R] = Future()
         self.post(partial(_complete, outcome, partial(fn, *args, **kwargs)))
         return outcome
@@ -65,7 +61,7 @@ class SingleThreadExecutor(Executor):
         self._calls.put(None)
 
 
-def _complete(outcome: Future[R], call: Callable[[], R]) -> None:
+def _complete[R](outcome: Future[R], call: Callable[[], R]) -> None:
     if not (outcome.running() or outcome.set_running_or_notify_cancel()):
         return
     try:
@@ -81,12 +77,12 @@ def make_calls(calls: SimpleQueue[Callable[[], None] | None]) -> None:
         del call  # The call would otherwise stay in memory while the thread waits.
 
 
-def call_handler(call: Callable[[], R]) -> R:
+def call_handler[R](call: Callable[[], R]) -> R:
     """Call a handler, task or step in one of the threads that are kept for them."""
     return run_scope.in_thread(partial(call_for_future, call))
 
 
-def call_for_future(call: Callable[[], R]) -> R:
+def call_for_future[R](call: Callable[[], R]) -> R:
     """Make the call. An exception that asyncio cannot pass on from a thread becomes a `RuntimeError`.
 
     A future cannot hold `StopIteration`, and `SystemExit` would end the event loop.

@@ -7,9 +7,6 @@ from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class WaitReasons:
@@ -29,7 +26,7 @@ class WaitReasons:
         """Return the oldest wait of the tasks and threads that do this work."""
         return next((reason for reason, each in tuple(self._waits.values()) if each is work), None)
 
-    async def note(self, reason: str, awaited: Awaitable[T]) -> T:
+    async def note[T](self, reason: str, awaited: Awaitable[T]) -> T:
         """Await something, and keep the reason for that time. Of two nested waits, the outer one counts."""
         task = asyncio.current_task()
         if task in self._waits:
@@ -51,7 +48,7 @@ CURRENT_WAITS: ContextVar[WaitReasons | None] = ContextVar("acemq_waits", defaul
 """Where the running task notes its waits. `None`: the task is not watched."""
 
 
-def waiting_for(reason: str, awaited: Awaitable[T], source: str = "") -> Awaitable[T]:
+def waiting_for[T](reason: str, awaited: Awaitable[T], source: str = "") -> Awaitable[T]:
     """Give a wait its reason, as in `await waiting_for("a confirm", confirming, "orders")`."""
     waits = CURRENT_WAITS.get()
     if waits is None:

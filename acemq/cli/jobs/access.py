@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
@@ -20,8 +20,6 @@ from acemq.cli.settings import JOBS_VARIABLE
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError, UnknownQueueError
 from acemq.jobs import Jobs
 from acemq.jobs.stores.registry import backend_of
-
-T = TypeVar("T")
 
 StoreUrl = Annotated[
     str | None,
@@ -54,7 +52,9 @@ class StoreAccess(Access):
         super().__init__(finder, timeout, as_json, wide)
         self.took = timedelta()
 
-    def run(self, work: Callable[[Jobs], Awaitable[T]], *, may_be_new: bool = False, has_own_limits: bool = False) -> T:
+    def run[T](
+        self, work: Callable[[Jobs], Awaitable[T]], *, may_be_new: bool = False, has_own_limits: bool = False
+    ) -> T:
         """Run `work` within the time limit, and close the store. `may_be_new`: a SQLite file need not exist.
 
         `has_own_limits`: the work applies the time limit to each of its calls.

@@ -107,5 +107,5 @@ def _assignment(text: str) -> tuple[str, object]:
         raise ConfigurationError("--set must be NAME=VALUE, for example --set month=2026-07")
     try:
         return name, msgspec.json.decode(value)
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         return name, value

@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine, Mapping
 from datetime import timedelta
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from acemq._util.aio.signals import StopSignals
 from acemq.app import Run
@@ -16,7 +16,7 @@ STANDSTILL_SECONDS = 30.0
 TURN_SECONDS = 1.0
 ANSWER_LIMIT = timedelta(seconds=3)
 
-Answer: TypeAlias = tuple[bool, Mapping[str, object]]
+type Answer = tuple[bool, Mapping[str, object]]
 
 
 class Probes(Protocol):
@@ -74,7 +74,7 @@ def ask_loop(
 ) -> Answer:
     try:
         return asyncio.run_coroutine_threadsafe(ask, loop).result(ANSWER_LIMIT.total_seconds() + more_seconds)
-    except (TimeoutError, RuntimeError):
+    except TimeoutError, RuntimeError:
         return answer(f"{who} does not answer")
 
 

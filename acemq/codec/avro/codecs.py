@@ -19,7 +19,7 @@ from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, DecodeError, EncodeError
 
 _KIND = "avro"
-_Read = tuple[Callable[[bytes, AvroSchema], Any], Callable[[Any], Any]]
+type _Read = tuple[Callable[[bytes, AvroSchema], Any], Callable[[Any], Any]]
 """Reads a body of a sender's schema, and makes a payload from the result."""
 
 
@@ -95,7 +95,7 @@ class AvroCodec:
     def _read(self, body: bytes, writer: AvroSchema, into: Any) -> Any:
         try:
             read, convert = self._readers[into]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             read, convert = self._reader_of(into)
         try:
             value = read(body, writer)

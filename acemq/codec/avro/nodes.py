@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
-Node: TypeAlias = Mapping[str, Any]
+type Node = Mapping[str, Any]
 """A type with the key `type`."""
 RECORDS = ("record", "error")
 NANOSECOND_EPOCHS: Mapping[str, datetime] = {

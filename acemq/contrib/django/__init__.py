@@ -17,8 +17,6 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from acemq.contrib.django.messages import add_to_outbox, connection, publish_on_commit
-from acemq.contrib.django.old_connections import P as P
-from acemq.contrib.django.old_connections import R as R
 from acemq.contrib.django.old_connections import closing_old_connections
 
 if TYPE_CHECKING:

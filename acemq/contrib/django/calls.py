@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import ParamSpec, TypedDict, TypeVar, Unpack, cast, overload
+from typing import TypedDict, Unpack, cast, overload
 from uuid import UUID
 
 from asgiref.sync import sync_to_async
@@ -15,9 +15,6 @@ from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, JobRefusedError, UnknownScheduleError
 from acemq.jobs import CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
 from acemq.jobs.limits import check_id
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _PROGRAM = "code"
 """The actor in the audit, unless the caller names a person."""
@@ -35,10 +32,10 @@ class SavedScheduleOptions(TypedDict, total=False):
 
 
 @overload
-def enqueue(task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+def enqueue[**P, T](task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
 @overload
-def enqueue(task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
-def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+def enqueue[**P, T](task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+def enqueue[**P](task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
     """Store a call of a task of `get_jobs()`, on Django's connection.
 
     Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
@@ -125,7 +122,7 @@ def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BAC
     return project_of(backend).change(remove)
 
 
-def call_jobs(work: Callable[[Jobs], Awaitable[T]], *, backend: str = DEFAULT_BACKEND) -> T:
+def call_jobs[T](work: Callable[[Jobs], Awaitable[T]], *, backend: str = DEFAULT_BACKEND) -> T:
     """Make any other call on Django's connection: `call_jobs(lambda jobs: jobs.queues.pause("mail", by="amy"))`.
 
     `work` must use the `Jobs` that it is given. It runs without an event loop, so it cannot sleep or wait for a job.

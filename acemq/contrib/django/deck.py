@@ -132,7 +132,7 @@ def _ask(authorize: Callable[[HttpRequest], Any], request: HttpRequest) -> objec
     """Call it in Django's thread, where it can use the session and the database."""
     try:
         return async_to_sync(authorize)(request) if is_async(authorize) else authorize(request)
-    except (PermissionDenied, Http404):
+    except PermissionDenied, Http404:
         return None
     except Exception:
         log.exception("authorize has failed, so the Deck refuses the request")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, TypedDict, Unpack, cast
 
 from django.conf import settings
 
@@ -17,9 +17,6 @@ from acemq.jobs import Breaker, Dedupe, Failure, Misfire, Overlap, Rate, Scope
 
 if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task, TaskResult
-
-F = TypeVar("F", bound=Callable[..., Any])
-T = TypeVar("T")
 
 
 class DjangoTaskOptions(TypedDict, total=False):
@@ -81,7 +78,7 @@ class DjangoScheduleOptions(TypedDict, total=False):
     enabled: bool
 
 
-def task_options(**options: Unpack[DjangoTaskOptions]) -> Callable[[F], F]:
+def task_options[F: Callable[..., Any]](**options: Unpack[DjangoTaskOptions]) -> Callable[[F], F]:
     """Decorate a function below Django's `@task`: `@task_options(retry=RetryPolicy.fixed(3, MINUTE))`.
 
     `atomic=True` does not work with `async` or `process=True`. A thread cannot be killed, so a task that has ignored
@@ -99,7 +96,7 @@ def task_options(**options: Unpack[DjangoTaskOptions]) -> Callable[[F], F]:
     return decorate
 
 
-def with_options(task: T, **options: Unpack[CallOptions]) -> T:
+def with_options[T](task: T, **options: Unpack[CallOptions]) -> T:
     """Return a task of `django.tasks` with options for its calls: `with_options(ship, lock="o-1").enqueue("o-1")`.
 
     The given task stays as it is. Other backends ignore the options.

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from contextvars import Context
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 from unittest.mock import patch
 
 from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from acemq.contrib.django.project import Project
     from acemq.jobs.stores import JobStore
 
-T = TypeVar("T")
-
 
 class OffsetClock(MovableClock):
     """The time of Python, which time_machine and freezegun move, plus all that `advance` has added."""
@@ -61,7 +59,7 @@ class OffsetClock(MovableClock):
             self._held_at = None
 
 
-def call_inline(
+def call_inline[T](
     project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]], app: AppOfTest | None = None
 ) -> T:
     """The store has all state, so that each call can have a worker of its own, and without an `app` an event loop."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import lru_cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from django.db import DatabaseError, connections, transaction
@@ -38,8 +38,6 @@ from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import EncodedResult, FencedId, Inserted, NewJob, Signal, Succeed
-
-R = TypeVar("R")
 
 
 @lru_cache(maxsize=128)
@@ -96,13 +94,13 @@ class DjangoJobDatabase:
             cursor.execute(_for_postgresql(statement), values)
             return cursor.fetchall()
 
-    def write(self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:
+    def write[R](self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:
         """Run a step in the open transaction, or commit it. A refusal does not undo the caller's work."""
         note_write(self._database.connection)
         with self._writing(savepoint=True, of_latest_rows=True) as tx:
             return work(tx), tx.deaths
 
-    def read(self, work: Callable[[JobTransaction], R]) -> R:
+    def read[R](self, work: Callable[[JobTransaction], R]) -> R:
         if self.vendor != "postgresql":
             with self._borrowed() as tx:
                 return work(tx)
@@ -112,7 +110,7 @@ class DjangoJobDatabase:
             transaction.set_rollback(True, self.alias)  # a step may change settings of the planner
         return result
 
-    def join(self, work: Callable[[JobTransaction], R]) -> R:
+    def join[R](self, work: Callable[[JobTransaction], R]) -> R:
         """Run a step in the open transaction, which cannot commit if the step fails."""
         with self._writing() as tx:
             return work(tx)

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
 from inspect import iscoroutinefunction
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from asgiref.sync import sync_to_async
@@ -36,8 +36,6 @@ from acemq.stores.memory import MemoryIdempotencyStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from acemq.stores.sql.held import DbHeldStore
 
-S = TypeVar("S", DbOutboxStore, DbIdempotencyStore, DbHeldStore)
-
 _HOUSEKEEPING = ("purge_periodically", "purge_source")
 """Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
 
@@ -49,7 +47,7 @@ def migrate_advice(alias: str) -> str:
     )
 
 
-class DjangoStore(Generic[S]):
+class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
     """Has the methods of a store of class `S`, and connects nowhere until one is called."""
 
     name: str

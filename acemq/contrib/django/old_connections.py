@@ -4,18 +4,15 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Awaitable, Callable
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 from asgiref.sync import sync_to_async
 
 from acemq._drivers.django import async_runs
 from acemq._util.inspection import is_async
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
-
-def closing_old_connections(handler: Callable[P, R]) -> Callable[P, R]:
+def closing_old_connections[**P, R](handler: Callable[P, R]) -> Callable[P, R]:
     """Decorate a function, `async` or not: before and after each call, broken and old connections are closed.
 
     Handlers, tasks and steps do not need it, as acemq does this for each of their runs. `async` functions share

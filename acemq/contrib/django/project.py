@@ -6,7 +6,7 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from acemq.contrib.django.declared_tasks import DeclaredTasks
     from acemq.jobs.stores import JobStore
 
-T = TypeVar("T")
 
 DEFAULT_BACKEND = "default"
 _OF_TABLES = ("prefix", "schema", "listen")
@@ -125,7 +124,7 @@ class Project:
         self.wrote()
         return is_first
 
-    def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
+    def run[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any calls of `Jobs` from a plain view. `work` must use the `Jobs` that it is given."""
         if not self._uses_django:
             return self._blocking.run(work)
@@ -141,7 +140,7 @@ class Project:
             self.wrote()
         return result
 
-    def change(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
+    def change[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """`run` for work that reads before it writes. SQLite waits for its lock only if nothing was read before."""
         if self._uses_django and self.store.database.vendor == "sqlite":
             self.store.database.write(lambda _: None)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import closing
 from functools import partial
-from typing import TypeVar, cast
+from typing import cast
 
 from django.db import transaction
 
@@ -22,10 +22,8 @@ from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.values import Actor, CancelResult, EncodedResult, Inserted, JobStoreCapabilities, NewJob, Signal
 
-R = TypeVar("R")
 
-
-def without_loop(work: Callable[[Jobs], Awaitable[R]], jobs: Jobs) -> R:
+def without_loop[R](work: Callable[[Jobs], Awaitable[R]], jobs: Jobs) -> R:
     """Run `work` to its end in this thread. An event loop would fail under gevent, and ASGI could cancel it."""
 
     async def run() -> R:
@@ -51,13 +49,13 @@ class _RequestSteps:
         self.dialect = database.vendor
         self.has_written = False
 
-    async def run(self, work: Callable[[JobTransaction], R]) -> R:
+    async def run[R](self, work: Callable[[JobTransaction], R]) -> R:
         return self.write(work)
 
-    async def read(self, work: Callable[[JobTransaction], R]) -> R:
+    async def read[R](self, work: Callable[[JobTransaction], R]) -> R:
         return self._database.read(work)
 
-    def write(self, work: Callable[[JobTransaction], R]) -> R:
+    def write[R](self, work: Callable[[JobTransaction], R]) -> R:
         result, deaths = self._database.write(work)
         self.has_written = True
         for death in deaths:

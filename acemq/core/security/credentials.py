@@ -9,7 +9,6 @@ import os
 import re
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from acemq.errors import ConfigurationError, SecurityError
 
@@ -69,7 +68,7 @@ class Credentials:
         return from_file
 
 
-CredentialsSource: TypeAlias = Credentials | Callable[[], Credentials | Awaitable[Credentials]]
+type CredentialsSource = Credentials | Callable[[], Credentials | Awaitable[Credentials]]
 """Type alias: `Credentials`, or a function that returns them, `async` or not."""
 
 

@@ -20,9 +20,9 @@ from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.topology.names import check_name, dead_letter_queue_of
 from acemq.errors import ConfigurationError
 
-ExchangeKind = Literal["direct", "topic", "fanout"]
-QueueType = Literal["quorum", "classic", "stream"]
-NativeArguments = Mapping[str, Mapping[str, HeaderValue]]
+type ExchangeKind = Literal["direct", "topic", "fanout"]
+type QueueType = Literal["quorum", "classic", "stream"]
+type NativeArguments = Mapping[str, Mapping[str, HeaderValue]]
 
 DEAD_LETTER_EXCHANGE = "acemq.dlx"
 RETRY_EXCHANGE = "acemq.retry"
@@ -178,7 +178,7 @@ def make_queue(name: str, **options: Unpack[QueueOptions]) -> Queue:
     if policy is not None:
         given.setdefault("dead_letter", True)
         given["rungs"] = check_retry(policy).rungs()
-    if given.setdefault("type", default_type(given)) not in get_args(QueueType):
+    if given.setdefault("type", default_type(given)) not in get_args(QueueType.__value__):
         raise ConfigurationError(f"type={given['type']!r} of queue {name!r} must be quorum or classic")
     for option in ("ttl", "lease"):
         given[option] = optional_duration(option, given.get(option))

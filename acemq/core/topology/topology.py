@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
 from enum import StrEnum
-from typing import Literal, TypeVar, Unpack
+from typing import Literal, Unpack
 
 import msgspec
 from msgspec.structs import replace
@@ -273,11 +273,10 @@ def _is_reserved(name: str) -> bool:
     return name.startswith("acemq.")
 
 
-_Described = TypeVar("_Described", Exchange, Queue)
-
-
-def _described_twice(kind: str, objects: Iterable[_Described]) -> Iterator[str]:
-    seen: dict[str, _Described] = {}
+def _described_twice[Described: (Exchange, Queue), D: (Exchange, Queue)](
+    kind: str, objects: Iterable[D]
+) -> Iterator[str]:
+    seen: dict[str, D] = {}
     for described in objects:
         first = seen.setdefault(described.name, described)
         if first != described:
@@ -289,10 +288,12 @@ def _difference(one: Exchange | Queue, other: Exchange | Queue) -> str:
     return ", ".join(f"{option}={first} and {option}={then}" for option, first, then in pairs if first != then)
 
 
-def _distinct(objects: Iterable[_Described]) -> tuple[_Described, ...]:
+def _distinct[Described: (Exchange, Queue), D: (Exchange, Queue)](
+    objects: Iterable[D],
+) -> tuple[D, ...]:
     """Remove duplicates. Compares only objects of one name: a queue has no hash, and there may be thousands."""
-    named: dict[str, list[_Described]] = {}
-    out: list[_Described] = []
+    named: dict[str, list[D]] = {}
+    out: list[D] = []
     for described in objects:
         same = named.setdefault(described.name, [])
         if described not in same:
@@ -320,7 +321,7 @@ def with_own_helper_queues(whole: Topology, described: Topology) -> Topology:
 def merge_latest(before: Topology, then: Topology) -> Topology:
     """Merge two topologies. Of two objects with the same kind and name, the later one counts."""
 
-    def by_name(objects: Iterable[_Described]) -> tuple[_Described, ...]:
+    def by_name[Described: (Exchange, Queue)](objects: Iterable[Described]) -> tuple[Described, ...]:
         return tuple({described.name: described for described in objects}.values())
 
     return Topology(

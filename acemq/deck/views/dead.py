@@ -164,7 +164,7 @@ async def _why_not_correctable(visit: Visit, source: str, message: dead_letters.
             text = await MessageBody(await visit.mq(), source, message, visit.sources.program).as_json()
     except ConfigurationError as error:
         return str(error)
-    except (PayloadStoreError, TimeoutError):  # The store of a claim check may be back for the form.
+    except PayloadStoreError, TimeoutError:  # The store of a claim check may be back for the form.
         return None
     return "its body is too large for a form; use `acemq dlq correct`" if len(text) > MAX_BODY_BYTES else None
 

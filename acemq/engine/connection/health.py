@@ -7,7 +7,7 @@ import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from datetime import timedelta
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import msgspec
 
@@ -25,7 +25,7 @@ from acemq.engine.consuming.watching.stalls import StallDetector
 from acemq.engine.telemetry import text_of
 from acemq.errors import AcemqError, ConfigurationError
 
-Status: TypeAlias = Literal["up", "degraded", "down"]
+type Status = Literal["up", "degraded", "down"]
 
 PROBE_LIMIT = timedelta(seconds=3)
 AWAY_LIMIT = timedelta(seconds=10)
@@ -63,7 +63,7 @@ class Health(msgspec.Struct, frozen=True):
         }
 
 
-Check: TypeAlias = Callable[[], Awaitable[HealthPart] | HealthPart]
+type Check = Callable[[], Awaitable[HealthPart] | HealthPart]
 
 
 class Checks:

@@ -15,7 +15,7 @@ from acemq.engine.consuming.settling.outcomes import ConsumerCounters
 from acemq.engine.consuming.shutdown import DrainResult
 from acemq.errors import ClosedError
 
-OpenMember = Callable[[int, int | None], Opening[Consumer]]
+type OpenMember = Callable[[int, int | None], Opening[Consumer]]
 """Opens the consumer with this number, and with this prefetch if one was set."""
 
 

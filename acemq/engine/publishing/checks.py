@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import AsyncIterable, Collection, Hashable, Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._util.checks import check_option_names, check_switch
 from acemq.codec.class_parts import is_model
@@ -14,8 +14,6 @@ from acemq.core.envelope import Envelope
 from acemq.core.topology import check_key, check_name
 from acemq.engine.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions
 from acemq.errors import ConfigurationError
-
-T = TypeVar("T")
 
 
 def check_destination(exchange: str, routing_key: str) -> None:
@@ -80,20 +78,20 @@ def check_priority(options: PublishOptions) -> int | None:
     return priority
 
 
-def check_payloads(what: str, given: Iterable[T]) -> Iterator[T]:
+def check_payloads[T](what: str, given: Iterable[T]) -> Iterator[T]:
     """Return an iterator. Refuse what is not iterable, and what is a single payload."""
     _check_iterable(what, given)
     # Another task may empty the caller's buffer while the batch waits.
     return iter(list(given) if type(given) in (list, set, deque) else given)
 
 
-def check_collected(what: str, given: Iterable[T]) -> Iterator[T]:
+def check_collected[T](what: str, given: Iterable[T]) -> Iterator[T]:
     """Like `check_payloads`, for a caller that collects payloads before it encodes them."""
     payloads = check_payloads(what, given)
     return payloads if isinstance(given, Collection) else _without_reuse(what, payloads)
 
 
-def _without_reuse(what: str, payloads: Iterator[T]) -> Iterator[T]:
+def _without_reuse[T](what: str, payloads: Iterator[T]) -> Iterator[T]:
     last = object()
     for payload in payloads:
         if payload is last and not isinstance(payload, Hashable):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 
@@ -12,8 +12,6 @@ from acemq.engine.publishing.read_back import DeclaredClasses
 
 if TYPE_CHECKING:
     from acemq.engine.publishing.encoding import Encoder
-
-T_contra = TypeVar("T_contra", contravariant=True)
 
 
 class MessageAddress(msgspec.Struct, frozen=True):
@@ -34,11 +32,11 @@ class MessageAddress(msgspec.Struct, frozen=True):
     """The id of its outbox record. `None`: that of the message."""
 
 
-class Destination(Protocol[T_contra]):
+class Destination[T](Protocol):
     """An ordered queue, a pipeline, a stream, a bus or a publisher."""
 
     def address_of(
-        self, payload: T_contra, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
+        self, payload: T, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
         """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
         ...

@@ -6,7 +6,6 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Container
 from datetime import timedelta
-from typing import TypeVar
 
 from acemq._util.aio import waiting_for
 from acemq.core import transport as port
@@ -15,8 +14,6 @@ from acemq.engine.publishing.encoding import CheckedPublish, Encoder
 from acemq.engine.publishing.lane_cache import LaneCache
 from acemq.engine.publishing.options import PublishOptions, time_left
 from acemq.errors import AuthenticationError, ConnectionFailedError, PublishRefusedError
-
-T = TypeVar("T")
 
 
 class Lookups:
@@ -55,7 +52,7 @@ class Lookups:
     async def _ask_and_check(
         self, exchange: str, routing_key: str, options: PublishOptions, within: timedelta, began: float
     ) -> CheckedPublish:
-        async def ask(question: Awaitable[T], failure: str) -> T:
+        async def ask[T](question: Awaitable[T], failure: str) -> T:
             try:
                 async with asyncio.timeout(time_left(within, began).total_seconds()):
                     return await waiting_for(f"the broker's answer about {exchange or routing_key!r}", question)

@@ -24,7 +24,7 @@ MAX_LOOKUP_SECONDS = 1.0
 CACHE_SECONDS = 10.0
 """How long answers are used, so that a sender that keeps failing does not ask each time."""
 
-Meaning = Literal["ordered queue", "pipeline", "exchange"]
+type Meaning = Literal["ordered queue", "pipeline", "exchange"]
 
 
 class MissingQueues:

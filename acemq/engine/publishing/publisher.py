@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Generic, TypeVar, Unpack
+from typing import Unpack
 
 from acemq.engine.publishing.destination import MessageAddress
 from acemq.engine.publishing.encoding import Encoder
@@ -12,10 +12,8 @@ from acemq.engine.publishing.producer import Producer
 from acemq.engine.publishing.read_back import DeclaredClasses
 from acemq.engine.publishing.receipt import Receipt
 
-T_contra = TypeVar("T_contra", contravariant=True)
 
-
-class Publisher(Generic[T_contra]):
+class Publisher[T]:
     """Publishes payloads of one class to one exchange and routing key. It needs no I/O to make; tasks can share it."""
 
     def __init__(
@@ -26,21 +24,21 @@ class Publisher(Generic[T_contra]):
         self._declared = DeclaredClasses(payload, refuses=())
 
     async def publish(
-        self, payload: T_contra, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
+        self, payload: T, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> Receipt:
         return await self._producer.publish(
             self._exchange, self._key(routing_key), payload, self._with(options), declared=self._declared
         )
 
     async def publish_many(
-        self, payloads: Iterable[T_contra], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
+        self, payloads: Iterable[T], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> list[Receipt]:
         return await self._producer.publish_many(
             self._exchange, self._key(routing_key), payloads, self._with(options), declared=self._declared
         )
 
     def address_of(
-        self, payload: T_contra, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
+        self, payload: T, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
         """Called by an outbox that sends to this publisher's destination."""
         return MessageAddress(self._exchange, self._routing_key, self._with(options), key, declared=self._declared)

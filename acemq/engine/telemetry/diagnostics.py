@@ -6,7 +6,7 @@ import copy
 import logging
 from collections.abc import Callable, Collection
 from functools import partial
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
@@ -17,7 +17,7 @@ from acemq.engine.telemetry.redaction import redacted_error, redacted_text, with
 log = logging.getLogger("acemq")
 
 
-Level: TypeAlias = Literal["info", "warning", "error"]
+type Level = Literal["info", "warning", "error"]
 
 
 class Diagnostic(msgspec.Struct, frozen=True):

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from typing import Generic, TypeVar
 
 from opentelemetry.metrics import MeterProvider
 
-T = TypeVar("T")
 
-
-class PerProvider(Generic[T]):
+class PerProvider[T]:
     """Makes one object for each provider, as an SDK keeps only the first callback of a gauge."""
 
     def __init__(self, make: Callable[[MeterProvider], T]) -> None:

@@ -145,7 +145,7 @@ def _find_zone(name: object, expression: str) -> tzinfo:
     if isinstance(name, str) and len(name) <= MAX_ZONE_LENGTH and not name.startswith(_NOT_ZONES):
         try:
             return ZoneInfo(name)
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+        except ZoneInfoNotFoundError, ValueError, OSError:
             known = {each.lower(): each for each in available_timezones()}
             if not known:
                 advice = "this host has no time zones: pip install 'acemq[jobs]'"

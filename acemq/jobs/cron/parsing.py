@@ -8,7 +8,6 @@ from array import array
 from calendar import SATURDAY, SUNDAY, monthrange
 from collections.abc import Callable, Sequence
 from datetime import date
-from typing import TypeAlias
 
 import msgspec
 
@@ -28,7 +27,7 @@ _UNIT_SECONDS = {"S": 1, "M": 60, "H": 3_600, "D": 86_400}
 MAX_INTERVAL_DAYS = 366
 _ANY = ("*", "?")
 _ORDER = "second (optional), minute, hour, day of the month, month, day of the week"
-_DayTest: TypeAlias = Callable[[date], bool]
+type _DayTest = Callable[[date], bool]
 
 
 class CronField(msgspec.Struct, frozen=True):

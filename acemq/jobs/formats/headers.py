@@ -90,7 +90,7 @@ def expiry_of(headers: Mapping[str, str], first_due: datetime) -> datetime | Non
             return datetime.fromisoformat(headers[_EXPIRES_AT]).astimezone(UTC)
         span = start_within_of(headers)
         return None if span is None else first_due + span
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from operator import attrgetter
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
 from acemq.jobs.stores.signals import ENDED, NOTES, TIMED_OUT, Entries, signal_entry
 from acemq.jobs.values import EncodedResult
 
-NoteKind: TypeAlias = Literal[
+type NoteKind = Literal[
     "called", "seen", "failed", "cancelled", "timers", "excused", "withdrawn", "retry", "cut off", "progress", "plan"
 ]
 """

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from typing import Literal, NamedTuple, TypeAlias, cast, get_args
+from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
@@ -17,7 +17,7 @@ from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState
 SAGA_STEP_NAME_LIMIT = 90
 """The rest of the name of a recorded step is for the other facts of an entry."""
 
-SagaStepState: TypeAlias = Literal["done", "failed", "stopped", "undone", "unresolved"]
+type SagaStepState = Literal["done", "failed", "stopped", "undone", "unresolved"]
 """`stopped`: a cancel or the saga's timeout came before the step had succeeded.
 
 `unresolved`: its undo has failed, or it has failed itself and may have had its effect.
@@ -28,7 +28,7 @@ BEGAN_STEP = "0. began"
 IN_STEP = "step "
 """Begins the text of a run that has ended within a step."""
 
-_ENTRY = re.compile(rf"([0-9]+)\. ({'|'.join(get_args(SagaStepState))}) (.+) \(attempt ([0-9]+)\)", re.DOTALL)
+_ENTRY = re.compile(rf"([0-9]+)\. ({'|'.join(get_args(SagaStepState.__value__))}) (.+) \(attempt ([0-9]+)\)", re.DOTALL)
 
 
 class LogEntry(NamedTuple):

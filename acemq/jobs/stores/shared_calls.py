@@ -5,21 +5,17 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Generic, TypeAlias, TypeVar
 
 from acemq.errors import StoreUnavailableError
 from acemq.jobs.values import Inserted, NewJob
 
-T = TypeVar("T")
-R = TypeVar("R")
-
 MAX_SHARED_JOBS = 1_000
 MAX_JOBS_OF_SHARING_CALL = 50
 """A call with more jobs shares no commit, because that is a small part of its cost."""
-_Call: TypeAlias = tuple[Sequence[T], asyncio.Future[list[R]]]
+type _Call[T, R] = tuple[Sequence[T], asyncio.Future[list[R]]]
 
 
-class SharedCalls(Generic[T, R]):
+class SharedCalls[T, R]:
     def __init__(self, send: Callable[[Sequence[T]], Awaitable[list[R]]], most: int) -> None:
         """`send` returns one result for each item. No further call joins one that has `most` items."""
         self._send, self._most = send, most
@@ -82,7 +78,7 @@ class SharedInserts:
         return self._shared(jobs)
 
 
-def _fail(calls: Sequence[_Call[T, R]], error: Exception) -> None:
+def _fail[T, R](calls: Sequence[_Call[T, R]], error: Exception) -> None:
     for _, done in calls:
         if not done.done():
             done.set_exception(error)

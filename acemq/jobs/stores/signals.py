@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from itertools import count, takewhile
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -21,7 +21,7 @@ from acemq._util.json_schema import find_misfit
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.values import EncodedResult, JobState, Signal
 
-Entries: TypeAlias = Mapping[str, EncodedResult]
+type Entries = Mapping[str, EncodedResult]
 """The recorded steps of a job, by name."""
 
 MAX_SIGNALS_PER_JOB = 1_000

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
-from typing import TypeAlias
 
 from msgspec.structs import replace
 
@@ -14,7 +13,7 @@ from acemq.jobs.values import Cursor, DeadReason, Fault, Point
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
-Cause: TypeAlias = tuple[str, str, str | None]
+type Cause = tuple[str, str, str | None]
 """Fault, reason and error type of a dead job."""
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -40,7 +40,7 @@ TURNS_PER_DELAY = 5
 REASONS_BEFORE_START = (DeadReason.UNREADABLE, DeadReason.EXHAUSTED, DeadReason.EXPIRED)
 """The only reasons for which a worker can bury a job that it has fetched but not started."""
 
-SeriesOutcome: TypeAlias = Literal["succeeded", "duplicate", "retried", "given_back", "snoozed", "dead"]
+type SeriesOutcome = Literal["succeeded", "duplicate", "retried", "given_back", "snoozed", "dead"]
 
 # Runs
 

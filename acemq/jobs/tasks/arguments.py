@@ -189,7 +189,7 @@ def _parameters(task: str, function: Callable[..., Any]) -> tuple[list[inspect.P
     """Return the parameters that no `partial` supplies, with resolved annotations, and the names of dependencies."""
     try:
         signature = None if inspect.isclass(function) else signature_of(function)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         signature = None
     if signature is None:
         raise TaskDefinitionError(f"task {task!r}: {function!r} must be a function with named parameters")

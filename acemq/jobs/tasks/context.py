@@ -11,7 +11,7 @@ from enum import StrEnum
 from functools import partial
 from itertools import islice
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, Protocol, TypeVar, TypeVarTuple, cast, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast, overload
 
 from msgspec import UNSET
 
@@ -34,10 +34,6 @@ if TYPE_CHECKING:
     from acemq.jobs.tasks.enqueueing import JobHandle
     from acemq.jobs.tasks.task import Task
 
-P = ParamSpec("P")
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-Ts = TypeVarTuple("Ts")
 
 WAIT_NAME_LIMIT = 100
 """The rest of the name of a recorded step is for the kind and the number of an entry."""
@@ -63,11 +59,11 @@ class Middleware(Protocol):
     async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
 
 
-class _DjangoResult(Protocol[T_co]):
+class _DjangoResult[T](Protocol):
     """A `TaskResult` of `django.tasks`."""
 
     @property
-    def return_value(self) -> T_co: ...
+    def return_value(self) -> T: ...
 
 
 class WaitRequest(NamedTuple):
@@ -268,13 +264,17 @@ class JobContext:
         self._run.report_progress(Progress(None if percent is None else int(percent), note and cut(note, NOTE_LIMIT)))
 
     @overload
-    async def step(self, name: str, call: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    async def step[**P, T](
+        self, name: str, call: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> T: ...
     @overload
-    async def step(self, name: str, call: Callable[[*Ts], Awaitable[T]], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    async def step[*Ts, T](
+        self, name: str, call: Callable[[*Ts], Awaitable[T]], /, *args: *Ts, retry: RetryPolicy
+    ) -> T: ...
     @overload
-    async def step(self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    async def step[*Ts, T](self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
     @overload
-    async def step(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    async def step[**P, T](self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
     async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Make a call, and record its result. A later run of this job gets that result without the call.
 
@@ -297,9 +297,9 @@ class JobContext:
             return await self._run.steps.run(name, partial(call, *args, **kwargs), retry)
 
     @overload
-    def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    def step_sync[**P, T](self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
     @overload
-    def step_sync(self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
+    def step_sync[*Ts, T](self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
     def step_sync(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Run a step as `step` does, in a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
@@ -322,7 +322,7 @@ class JobContext:
         await self._run.steps.wait(_wait(name, duration))
 
     @overload
-    async def wait_for(
+    async def wait_for[T](
         self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
@@ -352,7 +352,7 @@ class JobContext:
         found: tuple[str, Any] = await self._run.steps.wait(_wait_for_any(name, signals, timeout))
         return found
 
-    async def wait_for_jobs(
+    async def wait_for_jobs[T](
         self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
     ) -> list[T]:
         """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
@@ -369,7 +369,7 @@ class JobContext:
         self._run.steps.wait_sync(_wait(name, duration))
 
     @overload
-    def wait_for_sync(
+    def wait_for_sync[T](
         self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
@@ -390,7 +390,7 @@ class JobContext:
         found: tuple[str, Any] = self._run.steps.wait_sync(_wait_for_any(name, signals, timeout))
         return found
 
-    def wait_for_jobs_sync(
+    def wait_for_jobs_sync[T](
         self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
     ) -> list[T]:
         """`wait_for_jobs` for a handler that is a plain function."""

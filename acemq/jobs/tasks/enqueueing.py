@@ -11,7 +11,7 @@ from datetime import datetime
 from graphlib import CycleError, TopologicalSorter
 from itertools import count
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from msgspec.structs import replace
 
@@ -46,16 +46,9 @@ from acemq.jobs.tasks.task import Call
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
 
 if TYPE_CHECKING:
-    import typing_extensions
-
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
-    R_co = typing_extensions.TypeVar("R_co", covariant=True, default=Any)  # `typing` has defaults from Python 3.13
-else:
-    R_co = TypeVar("R_co", covariant=True)
-
-T = TypeVar("T")
-HeaderSource: TypeAlias = Callable[[], Mapping[str, str | None]]
+type HeaderSource = Callable[[], Mapping[str, str | None]]
 """Returns headers for the jobs that are being enqueued."""
 
 _ENDED = (JobState.SUCCEEDED, JobState.DEAD)
@@ -69,7 +62,7 @@ IDS_OF_STEP: ContextVar[Callable[[Sequence[NewJob]], Awaitable[Sequence[NewJob]]
 """Within a step: gives new jobs the ids that an earlier run of the step has given them."""
 
 
-class JobHandle(Generic[R_co]):
+class JobHandle[R = Any]:
     """A stored job."""
 
     __slots__ = ("_created_at", "_runtime", "id", "queue", "task", "was_new")
@@ -101,7 +94,7 @@ class JobHandle(Generic[R_co]):
         async with self._waiting(timeout):
             return await self._poll(self._read_if_ended)
 
-    async def result(self, timeout: Duration | None = None) -> R_co:
+    async def result(self, timeout: Duration | None = None) -> R:
         """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
 
         Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and as `wait` does.
@@ -131,7 +124,7 @@ class JobHandle(Generic[R_co]):
                 f"job {self.id} has succeeded, but the store has no result: keep_result={task.defaults.keep_result} "
                 "is over, or the run kept none"
             )
-        return cast("R_co", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
+        return cast("R", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
 
     @asynccontextmanager
     async def _waiting(self, timeout: Duration | None) -> AsyncGenerator[None]:
@@ -143,7 +136,7 @@ class JobHandle(Generic[R_co]):
         async with asyncio.timeout(seconds):
             yield
 
-    async def _poll(self, read: Callable[[JobStore], Awaitable[T | None]]) -> T:
+    async def _poll[T](self, read: Callable[[JobStore], Awaitable[T | None]]) -> T:
         """Repeat a read until it returns a value, also while the store is away."""
         pause, longest = _POLL_SECONDS
         while True:

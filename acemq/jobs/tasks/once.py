@@ -6,7 +6,7 @@ import asyncio
 import threading
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from acemq._util.annotations import layers_of
 from acemq.errors import FatalError
@@ -15,7 +15,6 @@ from acemq.jobs.tasks.store_loop import StoreLoop
 if TYPE_CHECKING:
     from acemq.jobs.worker.once.function import OnceInJobs
 
-T = TypeVar("T")
 
 ONCE_ATTRIBUTE = "acemq_once_in_jobs"
 
@@ -52,7 +51,7 @@ class OnceTransaction:
         self._is_open = False  # A task that the function has started keeps the context.
         ONCE_TRANSACTION.set(self._outer)
 
-    async def write(self, call: Callable[[Any], T]) -> T:
+    async def write[T](self, call: Callable[[Any], T]) -> T:
         """Make a call of the job store in the transaction. For a plain function, this never suspends."""
         if threading.get_ident() != self._thread:
             raise FatalError(

@@ -157,7 +157,7 @@ def _passes_over_stamps(codecs: Codecs) -> bool:
     """Whether a reader that does not know the field ignores it. A program's own codec may refuse it."""
     try:
         _reader_of(str, codecs).read(*codecs.write({"result": "a", "stamp": "b"}))
-    except (EncodeError, DecodeError):
+    except EncodeError, DecodeError:
         return False
     return True
 

@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Gene
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakSet
 
 from acemq._util.aio import Portal
@@ -35,7 +35,6 @@ from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabiliti
 if TYPE_CHECKING:
     from acemq.jobs.tasks.enqueueing import JobHandle
 
-T = TypeVar("T")
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""
@@ -127,12 +126,12 @@ class JobRuntime:
             await self.store_loop.call(_nothing, can_repeat=True, hold=hold)
         return self.store
 
-    def call_from_thread(self, work: Callable[[], Awaitable[T]]) -> T:
+    def call_from_thread[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Run `work` in the event loop that holds the store, or in the background, and wait for it."""
         with expecting_real_threads(), self.store_loop.loop_for_thread() as loop:
             return Portal(loop, f"the job store {self.store.name}").call(work)
 
-    def write_from_thread(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    def write_from_thread[T](self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """The transaction of a plain step or task under `once` belongs to this thread, so the call stays here."""
         joined = transaction_on(self.store_loop)
         return self.call_from_thread(work) if joined is None or joined.is_async else run_at_once(work())

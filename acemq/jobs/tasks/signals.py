@@ -145,5 +145,5 @@ def _part_as_text(name: str, value: object, encoded: EncodedResult, codecs: Code
 def _in_json_types(value: object) -> object:
     try:
         return msgspec.json.decode(Codecs.default().encode({"result": value}))["result"]
-    except (EncodeError, msgspec.DecodeError):  # Only the program's own codec can write the value.
+    except EncodeError, msgspec.DecodeError:  # Only the program's own codec can write the value.
         return msgspec.UNSET

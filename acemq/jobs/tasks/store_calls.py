@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import random
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from acemq._util.aio.pauses import Pauses
 from acemq.core.clock import Clock, InterruptibleSleep, sleep
@@ -14,7 +13,6 @@ from acemq.errors import StoreError, StoreUnavailableError
 
 log = logging.getLogger("acemq")
 
-T = TypeVar("T")
 
 TRIES = 3
 _FIRST_SECONDS = 0.5
@@ -87,7 +85,7 @@ class Outage:
             self._outages.responded(self._step)
 
 
-async def try_again(call: Callable[[], Awaitable[T]], clock: Clock) -> T:
+async def try_again[T](call: Callable[[], Awaitable[T]], clock: Clock) -> T:
     """Make a call that is safe to repeat, up to three times."""
     pauses = Pauses(0.2, _LONGEST_SECONDS)
     for _ in range(TRIES - 1):

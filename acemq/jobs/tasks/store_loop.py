@@ -12,7 +12,6 @@ import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import TypeVar
 from weakref import WeakSet, WeakValueDictionary, ref
 
 from acemq._util.aio import LoopThread, OwnLoop, shielded
@@ -21,8 +20,6 @@ from acemq._util.aio.portal import LoopEndedError, call_in, has_stopped
 from acemq._util.inspection import implements
 from acemq.errors import LoopError, StoreUnavailableError
 from acemq.jobs.stores import JobStore, RenewableJobStore
-
-T = TypeVar("T")
 
 MAX_ENDED_LOOPS = 2
 """When so many loops have ended under the open store, the program probably makes one for each call."""
@@ -106,7 +103,7 @@ class StoreLoop:
         if thread is not None:
             await thread.ended()
 
-    async def call(
+    async def call[T](
         self, work: Callable[[], Awaitable[T]], *, can_repeat: bool, hold: bool = False, is_patient: bool = False
     ) -> T:
         """Run `work` in the loop of the open store. `hold`: make that the caller's loop, unless another holds it."""
@@ -176,7 +173,7 @@ class StoreLoop:
 
     # Methods that run in the loop of the store
 
-    async def _serve(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
+    async def _serve[T](self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
         if stay.closing is not None:
             await asyncio.wait((stay.closing,))
         if stay is not self.stay:
@@ -196,7 +193,7 @@ class StoreLoop:
         finally:
             stay.calls -= 1
 
-    async def _serve_other_loop(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
+    async def _serve_other_loop[T](self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
         """Serve a call. It may come after `asyncio.run` has cancelled all tasks, and before it closes generators."""
         await asyncio.sleep(0)  # this lets the guard go first
         try:

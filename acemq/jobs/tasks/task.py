@@ -9,7 +9,7 @@ import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Protocol, cast, overload
 
 import msgspec
 from msgspec.structs import force_setattr, replace
@@ -60,9 +60,6 @@ if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
     from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 
-P = ParamSpec("P")
-R = TypeVar("R")
-R_co = TypeVar("R_co", covariant=True)
 
 _NO_DELAY = timedelta()
 
@@ -178,7 +175,7 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-class ConfiguredTask(Generic[P, R_co]):
+class ConfiguredTask[**P, R]:
     """A task with options for its next jobs. It never changes: `options()` returns another one."""
 
     def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, enqueuer: Enqueuer) -> None:
@@ -207,7 +204,7 @@ class ConfiguredTask(Generic[P, R_co]):
         expires_at: datetime | None = None,
         timeout: Duration | None = None,
         headers: Mapping[str, str | None] | None = None,
-    ) -> ConfiguredTask[P, R_co]:
+    ) -> ConfiguredTask[P, R]:
         """Return the task with these options for the jobs that are enqueued through it.
 
         `delay` counts from the enqueue, by the store's clock. `run_at` in the past means now. Of jobs with the same
@@ -286,18 +283,22 @@ class ConfiguredTask(Generic[P, R_co]):
     # The first overload of each pair is for an `async def`, whose result is what `await` gives.
 
     @overload
-    async def enqueue(self: ConfiguredTask[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
+    async def enqueue[T](
+        self: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[T]: ...
     @overload
-    async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     @needs_await("enqueue_sync(…)")
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
         return await self._enqueuer.enqueue(self.call(*args, **kwargs))
 
     @overload
-    def enqueue_sync(self: ConfiguredTask[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
+    def enqueue_sync[T](
+        self: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[T]: ...
     @overload
-    def enqueue_sync(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    def enqueue_sync(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     def enqueue_sync(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call as `enqueue` does, from a function without `async`, in any thread or process.
 
@@ -309,34 +310,34 @@ class ConfiguredTask(Generic[P, R_co]):
         return self._enqueuer.enqueue_sync(self.call(*args, **kwargs))
 
     @overload
-    async def enqueue_in(
-        self: ConfiguredTask[P, Awaitable[R]],
+    async def enqueue_in[T](
+        self: ConfiguredTask[P, Awaitable[T]],
         within: AsyncTransaction,
         /,
         *args: P.args,
         **kwargs: P.kwargs,
-    ) -> JobHandle[R]: ...
+    ) -> JobHandle[T]: ...
     @overload
-    async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     @needs_await("enqueue_in_sync(…)")
     async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
         return await self._enqueuer.enqueue_in(within, self.call(*args, **kwargs))
 
     @overload
-    def enqueue_in_sync(
-        self: ConfiguredTask[P, Awaitable[R]], within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs
-    ) -> JobHandle[R]: ...
+    def enqueue_in_sync[T](
+        self: ConfiguredTask[P, Awaitable[T]], within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[T]: ...
     @overload
-    def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Enqueue a job in the transaction of a synchronous session. It needs no event loop."""
         return self._enqueuer.enqueue_in_sync(within, self.call(*args, **kwargs))
 
     @overload
-    def handle(self: ConfiguredTask[P, Awaitable[R]], job_id: str) -> JobHandle[R]: ...
+    def handle[T](self: ConfiguredTask[P, Awaitable[T]], job_id: str) -> JobHandle[T]: ...
     @overload
-    def handle(self, job_id: str) -> JobHandle[R_co]: ...
+    def handle(self, job_id: str) -> JobHandle[R]: ...
     def handle(self, job_id: str) -> JobHandle:
         """Return a handle for a job of this task that was enqueued elsewhere. It does not ask the store."""
         return self._enqueuer.handle(job_id, self.name, self._options.queue or self.defaults.queue)
@@ -348,7 +349,7 @@ class ConfiguredTask(Generic[P, R_co]):
         __getattr__ = advising(advice.TASK_METHODS)
 
 
-class Task(ConfiguredTask[P, R_co]):
+class Task[**P, R](ConfiguredTask[P, R]):
     """A function that jobs call. Call it yourself to test it: that enqueues nothing."""
 
     def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, enqueuer: Enqueuer) -> None:
@@ -383,7 +384,7 @@ class Task(ConfiguredTask[P, R_co]):
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
 
-    def hiding(self, job: FetchedJob) -> Task[P, R_co]:
+    def hiding(self, job: FetchedJob) -> Task[P, R]:
         """Return the task as it runs this job: its `report` hides the job's redacted arguments."""
         if not self.defaults.redact and REDACT_HEADER not in job.headers:
             return self
@@ -416,23 +417,23 @@ class Task(ConfiguredTask[P, R_co]):
         return tracking_handler(self, self._enqueuer)
 
     @overload
-    def tracked(self: Task[P, Awaitable[R]], message_id: str) -> JobHandle[R]: ...
+    def tracked[T](self: Task[P, Awaitable[T]], message_id: str) -> JobHandle[T]: ...
     @overload
-    def tracked(self, message_id: str) -> JobHandle[R_co]: ...
+    def tracked(self, message_id: str) -> JobHandle[R]: ...
     def tracked(self, message_id: str) -> JobHandle:
         """Return a handle for the job of a message. Until `tracking()` has received it, `get()` returns `None`."""
         return self.handle(tracked_job_id(self.name, message_id))
 
     @overload
-    async def find(self: Task[P, Awaitable[R]], key: str) -> JobHandle[R] | None: ...
+    async def find[T](self: Task[P, Awaitable[T]], key: str) -> JobHandle[T] | None: ...
     @overload
-    async def find(self, key: str) -> JobHandle[R_co] | None: ...
+    async def find(self, key: str) -> JobHandle[R] | None: ...
     async def find(self, key: str) -> JobHandle | None:
         """Return the job that has this dedupe key, such as an order number, or `None` if the key is free."""
         job_id = await self._enqueuer.find(self.names, check_text("dedupe key", key, KEY_LIMIT))
         return None if job_id is None else self.handle(job_id)
 
-    def with_timeout(self, timeout: timedelta) -> Task[P, R_co]:
+    def with_timeout(self, timeout: timedelta) -> Task[P, R]:
         """Return the task as it runs a job that has a time limit of its own."""
         changed = copy.copy(self)
         changed.defaults = replace(self.defaults, timeout=timeout)
@@ -447,10 +448,10 @@ class Task(ConfiguredTask[P, R_co]):
         self.result_codec.check(encoded, what)
         return KeptResult(encoded, self.defaults.keep_result)
 
-    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
-        function: Callable[..., R_co] = self._function
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        function: Callable[..., R] = self._function
         if self.arguments.dependencies is not None:
-            return cast("R_co", self._call_with_dependencies(self.arguments.dependencies, args, kwargs))
+            return cast("R", self._call_with_dependencies(self.arguments.dependencies, args, kwargs))
         if not self.arguments.takes_context:
             return function(*args, **kwargs)
         context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._enqueuer.runtime.clock.now())
@@ -484,9 +485,9 @@ class Register(Protocol):
     """The decorator that `Jobs.task` returns. The function's own parameters stay those of `enqueue`."""
 
     @overload
-    def __call__(self, function: Callable[Concatenate[JobContext, P], R], /) -> Task[P, R]: ...
+    def __call__[**P, R](self, function: Callable[Concatenate[JobContext, P], R], /) -> Task[P, R]: ...
     @overload
-    def __call__(self, function: Callable[P, R], /) -> Task[P, R]: ...
+    def __call__[**P, R](self, function: Callable[P, R], /) -> Task[P, R]: ...
 
 
 def _advice_on_options(unknown: Iterable[str]) -> str:
@@ -514,7 +515,7 @@ def warn_of_steps_in_process(task: str, function: Callable[..., Any]) -> None:
     """The text of a function does not prove that it makes the call, so only a run is refused."""
     try:
         source = inspect.getsource(function)
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return
     if found := re.search(r"\.((step|sleep|wait_for)_sync)\(", source):
         logging.getLogger("acemq").warning(
@@ -537,7 +538,7 @@ def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
     try:
         signature = signature_of(key)
         signature.bind(**signature.parameters)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise TaskDefinitionError(
             f"task {task!r}: key={key!r} must take parameters of the task by name, for example lambda order: order.id"
         ) from None

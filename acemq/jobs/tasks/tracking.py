@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from acemq.core.ack import Ack
 from acemq.core.message import Message
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from acemq.jobs.tasks.enqueueing import Enqueuer
     from acemq.jobs.tasks.task import Task
 
-TrackingHandler: TypeAlias = Callable[[Message[Any]], Awaitable[Ack]]
+type TrackingHandler = Callable[[Message[Any]], Awaitable[Ack]]
 
 _NAMESPACE = uuid.UUID("6f0c1f0e-5d53-4b0b-9a57-2c1d7be3a4c8")
 """Part of every stored id. With another one, no earlier job would be found."""

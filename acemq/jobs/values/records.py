@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
 from acemq.errors import ConfigurationError
 from acemq.jobs.values.job import GROUP_HEADER, DeadReason, JobState, JobView
 from acemq.jobs.values.limits import Rate
-
-T = TypeVar("T")
 
 
 class Place(StrEnum):
@@ -134,7 +132,7 @@ class Cursor(msgspec.Struct, frozen=True):
     id: str
 
 
-class Page(msgspec.Struct, Generic[T], frozen=True):
+class Page[T](msgspec.Struct, frozen=True):
     """A part of a list, which stays in order while jobs come and go."""
 
     rows: Sequence[T]

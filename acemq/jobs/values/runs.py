@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
@@ -282,7 +282,7 @@ class Bury(msgspec.Struct, frozen=True, kw_only=True):
     """The work may be half done: the handler ignored its cancellation, a stop cut it, or a step lost its writes."""
 
 
-JobOutcome: TypeAlias = Succeed | Retry | GiveBack | Snooze | Bury
+JobOutcome = Succeed | Retry | GiveBack | Snooze | Bury
 
 
 class Recovered(msgspec.Struct, frozen=True, kw_only=True):

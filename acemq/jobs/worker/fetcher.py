@@ -26,7 +26,7 @@ import random
 from collections.abc import Callable, Coroutine, Sequence
 from datetime import datetime, timedelta
 from itertools import compress
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 from acemq.core.clock import sleep
 from acemq.core.transport import NotConnected
@@ -48,7 +48,7 @@ _SHORTEST_WAIT = timedelta(milliseconds=1)
 _GIVE_BACK_SECONDS = 1.0
 MAX_JOBS_PER_FETCH = 1_000
 
-OnIdle: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
+type OnIdle = Callable[[], Coroutine[Any, Any, None]]
 """Replaces the fetcher's wait when no job runs and none can start."""
 
 

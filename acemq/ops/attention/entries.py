@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
 from acemq.ops.base.sources import SourceName
 
-What: TypeAlias = Literal[
+type What = Literal[
     "no answer",
     "blocked",
     "halted",

@@ -9,7 +9,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 from datetime import datetime, timedelta
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -23,7 +23,7 @@ from acemq.ops.base.wording import quoted
 from acemq.ops.jobs.job_search import FoundJobs, JobQuery, failed_attempts, is_retrying, search_jobs
 from acemq.ops.jobs.runs import MINUTE, TREND_MINUTES, first_step, grouped, trend_of
 
-Route: TypeAlias = tuple[str, str]
+type Route = tuple[str, str]
 """A queue and a task."""
 
 MAX_ACTIVE_JOBS = 1_000

@@ -81,7 +81,7 @@ async def read_overview(
     entries = [entry for each in found for entry in each.entries]
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
-    entries.sort(key=lambda entry: get_args(What).index(entry.what))
+    entries.sort(key=lambda entry: get_args(What.__value__).index(entry.what))
     notes = tuple(note for each in found for note in each.notes)
     return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey)
 

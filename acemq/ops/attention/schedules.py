@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import islice
-from typing import TypeAlias
 
 from acemq.jobs import Jobs
 from acemq.jobs.cron import Cron
@@ -18,7 +17,7 @@ from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.base.wording import counted, quoted
 from acemq.ops.jobs.schedules import ScheduleReport, report
 
-ScheduleCheck: TypeAlias = Callable[[Jobs, Sequence[WorkerRecord], datetime, datetime], Awaitable[Findings]]
+type ScheduleCheck = Callable[[Jobs, Sequence[WorkerRecord], datetime, datetime], Awaitable[Findings]]
 
 MAX_SCHEDULES = 200
 MAX_OCCURRENCES = 10_000

@@ -7,7 +7,6 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Generic, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -17,8 +16,6 @@ from acemq._util.checks import check_range
 from acemq.core.clock import convert_durations
 from acemq.errors import ConfigurationError
 from acemq.jobs.values import Acted, Cursor
-
-T = TypeVar("T")
 
 MAX_ITEMS = 10_000
 """Largest number of items that one act changes."""
@@ -78,7 +75,7 @@ class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, most=result.left, after=after, affected=self.affected + result.affected)
 
 
-class Preview(msgspec.Struct, Generic[T], frozen=True, kw_only=True):
+class Preview[T](msgspec.Struct, frozen=True, kw_only=True):
     """The items that an act would change."""
 
     verb: str
@@ -131,7 +128,7 @@ class Tally:
         result = self.result
         return result.left > 0 and (within is None or result.left == result.asked or result.took < within)
 
-    async def read(self, call: Awaitable[T]) -> T:
+    async def read[T](self, call: Awaitable[T]) -> T:
         limit = self._pace.per_call
         async with asyncio.timeout(None if limit is None else limit.total_seconds()):
             return await call

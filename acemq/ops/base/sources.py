@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
@@ -25,9 +25,8 @@ if TYPE_CHECKING:
     from acemq.mq import AceMQ
     from acemq.stores import OutboxKeeper
 
-T = TypeVar("T")
 
-SourceName: TypeAlias = Literal["broker", "job store", "outbox"]
+type SourceName = Literal["broker", "job store", "outbox"]
 
 SOURCE_LIMIT = timedelta(seconds=3)
 LATE_BROKER_SECONDS = 7
@@ -90,12 +89,12 @@ class SourceStatus(msgspec.Struct, frozen=True):
     detail: str = ""
 
 
-class Reading(msgspec.Struct, Generic[T], frozen=True):
+class Reading[T](msgspec.Struct, frozen=True):
     status: SourceStatus
     value: T | None = None
 
 
-async def read_each(
+async def read_each[T](
     sources: Sources, readers: Mapping[SourceName, Callable[[], Awaitable[T]]], within: timedelta
 ) -> list[Reading[T]]:
     """Run the readers at the same time, each for at most `within`. SQS gets 7 s more."""
@@ -118,7 +117,7 @@ async def read_each(
     return list(await asyncio.gather(*map(read, readers)))
 
 
-async def read_outboxes(
+async def read_outboxes[T](
     sources: Sources, read: Callable[[NamedOutbox], Awaitable[T]], within: timedelta
 ) -> list[tuple[NamedOutbox, Reading[T]]]:
     """Read all outboxes at the same time, each as a source of its own."""
@@ -131,10 +130,10 @@ async def read_outboxes(
             return outbox, Reading(SourceStatus("outbox", "no answer", f"{name}: {reading.status.detail}"))
         return outbox, reading
 
-    return list(await asyncio.gather(*map(read_one, stores, outbox_names(stores))))
+    return list(await asyncio.gather(*map(read_one, stores, outbox_names(stores), strict=True)))
 
 
-async def read_parts(parts: Mapping[str, Awaitable[T]]) -> tuple[list[T], dict[str, str]]:
+async def read_parts[T](parts: Mapping[str, Awaitable[T]]) -> tuple[list[T], dict[str, str]]:
     """Read the parts of a source at the same time. Returns those that were read, and why each other one was not.
 
     As the last step of a reader of `read_each`, it gives the parts the whole limit again: opening a database takes

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
 from acemq.ops.attention.entries import NextStep
 
-Level: TypeAlias = Literal["stopped", "under way", "unknown", "dropped", "done", "not reached"]
+type Level = Literal["stopped", "under way", "unknown", "dropped", "done", "not reached"]
 """`stopped`: it needs an operator. `unknown`: no row tells its end. `dropped`: it has ended without its work."""
 
 

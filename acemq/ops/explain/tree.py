@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -21,7 +21,7 @@ from acemq.ops.messages.excerpts import ENCRYPTED_TEXT, excerpt, whole_body
 MAX_DEPTH = 20
 """Work below this depth begins a tree of its own. A message that sends itself again makes a chain without an end."""
 
-_Kind: TypeAlias = Literal["message", "notice", "subscriber", "step"]
+type _Kind = Literal["message", "notice", "subscriber", "step"]
 _KINDS_OF_MEMBERS: dict[str, _Kind] = {"run": "step", "event": "subscriber"}
 
 

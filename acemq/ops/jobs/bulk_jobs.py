@@ -7,7 +7,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 from msgspec.structs import force_setattr, replace
@@ -27,7 +27,7 @@ from acemq.ops.base.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, 
 from acemq.ops.jobs.jobs import list_jobs
 from acemq.ops.jobs.references import ids_referred_to
 
-JobVerb: TypeAlias = Literal["cancel", "requeue", "purge"]
+type JobVerb = Literal["cancel", "requeue", "purge"]
 
 
 class JobSelection(msgspec.Struct, frozen=True, kw_only=True):

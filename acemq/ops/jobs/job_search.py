@@ -112,7 +112,7 @@ def _decoded(payload: str) -> object:
     """Decode arguments that no longer fit their task as plain JSON."""
     try:
         return msgspec.json.decode(payload)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return None
 
 

@@ -164,7 +164,7 @@ async def result_text(jobs: Jobs, job_id: str) -> str | None:
         return None
     try:
         return msgspec.json.format(msgspec.json.decode(kept.value.payload, type=_KeptValue).result).decode()
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return kept.value.payload
 
 

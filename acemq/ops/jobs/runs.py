@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -14,8 +14,6 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.summaries import start_of_step
 from acemq.ops.base.trend import Trend
-
-K = TypeVar("K")
 
 MINUTE = timedelta(minutes=1)
 TREND_MINUTES = 30
@@ -51,7 +49,7 @@ async def read_runs(store: JobStore, since: datetime, step: timedelta, queue: st
     return points
 
 
-def grouped(points: Iterable[Point], key: Callable[[Point], K]) -> dict[K, list[Point]]:
+def grouped[K](points: Iterable[Point], key: Callable[[Point], K]) -> dict[K, list[Point]]:
     groups: defaultdict[K, list[Point]] = defaultdict(list)
     for point in points:
         groups[key(point)].append(point)

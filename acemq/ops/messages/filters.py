@@ -18,7 +18,7 @@ from acemq.patterns.replay import replay_count
 from acemq.patterns.replay.copies import has_moved_since
 from acemq.patterns.replay.faults import fault_of, has_fault
 
-MessageFilter = Callable[[Message[bytes]], bool]
+type MessageFilter = Callable[[Message[bytes]], bool]
 
 FIELDS: dict[str, Callable[[Message[bytes]], object]] = {
     "id": lambda message: message.id,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Iterable, Sequence
-from typing import TypeVar
 
 import msgspec
 
@@ -15,8 +14,6 @@ from acemq.ops.messages.depths import DepthReader
 from acemq.patterns.base.partition_count import count_partitions
 from acemq.patterns.base.partition_keys import queues_of
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
-
-T = TypeVar("T")
 
 MAX_QUEUES = 1_000
 """Largest number of queues in one call."""
@@ -83,7 +80,7 @@ async def list_dead_letter_queues(
     return list({each.source: each for each in await _joined(map(of_name, queue_names(names, topology)))}.values())
 
 
-async def _joined(work: Iterable[Awaitable[list[T]]]) -> list[T]:
+async def _joined[T](work: Iterable[Awaitable[list[T]]]) -> list[T]:
     return [each for found in await asyncio.gather(*work) for each in found]
 
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from secrets import token_hex
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -45,7 +45,6 @@ from acemq.stores import check_offset
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
 
-A = TypeVar("A", ActAnswer, ProcessStatus)
 
 ANSWER_WAIT = timedelta(seconds=2)
 NO_ANSWER_TEXT = (
@@ -319,7 +318,7 @@ def _are_all_listeners(mq: Connection, processes: int) -> bool:
     return 0 < transport.count_bound(messages.EXCHANGE, messages.REQUEST_KEY) <= processes
 
 
-async def _ask(
+async def _ask[A: (ActAnswer, ProcessStatus)](
     mq: Connection,
     request: Request,
     kind: type[A],
@@ -377,5 +376,5 @@ async def _delete(transport: Transport, queue: str, after: float = 0) -> None:
             await transport.delete(queue)
 
 
-def _in_order(answers: dict[str, A]) -> tuple[A, ...]:
+def _in_order[A: (ActAnswer, ProcessStatus)](answers: dict[str, A]) -> tuple[A, ...]:
     return tuple(sorted(answers.values(), key=lambda each: (str(each.process), each.process.id)))

@@ -61,7 +61,7 @@ class HealthEndpoint:
         """Return the parts that are not up, or one part for a worker that is well or gives no answer. Blocks."""
         try:
             answer = msgspec.json.decode(self._get(within), type=_HealthAnswer)
-        except (msgspec.DecodeError, RecursionError):
+        except msgspec.DecodeError, RecursionError:
             return [HealthPart(self._name, "down", "the answer is not the health of acemq; check port and path")]
         except (OSError, HTTPException, UnicodeError) as error:
             return [HealthPart(self._name, "down", f"no answer: {error}; check that it runs with --health-port")]

@@ -34,7 +34,7 @@ from acemq.ops.messages.queues import list_queues
 from acemq.ops.processes.worker_health import HealthEndpoint
 from acemq.ops.setup.capabilities import CAPABILITY_ROWS, format_capability
 
-Verdict = Literal["ok", "look", "wrong"]
+type Verdict = Literal["ok", "look", "wrong"]
 
 _VERDICTS: dict[Status, Verdict] = {"up": "ok", "degraded": "look", "down": "wrong"}
 _ABSENT_QUEUE = "acemq.doctor"

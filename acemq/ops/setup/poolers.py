@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import nullcontext, suppress
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -19,7 +19,7 @@ from acemq.ops.setup.doctor import DoctorCheck
 from acemq.ops.setup.tables import TableOwner
 from acemq.stores.sql.source import EngineSource
 
-_Database: TypeAlias = AsyncEngine | Engine | str | TableOwner
+type _Database = AsyncEngine | Engine | str | TableOwner
 
 
 async def check_poolers(databases: Iterable[_Database], within: timedelta) -> list[DoctorCheck]:

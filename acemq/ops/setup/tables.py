@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterable
 from contextlib import nullcontext
 from functools import partial
-from typing import Any, Literal, Protocol, TypeAlias, cast
+from typing import Any, Literal, Protocol, cast
 
 import msgspec
 from sqlalchemy import MetaData
@@ -53,9 +53,9 @@ class TableOwner(Protocol):
     async def close(self) -> None: ...
 
 
-Part: TypeAlias = tuple[str, TableOwner]
+type Part = tuple[str, TableOwner]
 """`messages`, `jobs`, `outbox`, `idempotency`, `schemas`, `offsets` or `held`, and the owner of its tables."""
-_State: TypeAlias = Literal["ready", "created", "upgraded", "missing", "outdated", "behind"]
+type _State = Literal["ready", "created", "upgraded", "missing", "outdated", "behind"]
 
 
 class TablesReport(msgspec.Struct, frozen=True):

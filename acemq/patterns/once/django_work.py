@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from django.db import DatabaseError, Error, connections, transaction
 from sqlalchemy import Connection
@@ -24,8 +24,6 @@ from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
 from acemq.stores.sql.claim_sources import SourceProgress
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq")
 
@@ -118,7 +116,7 @@ class DjangoWork:
             self._block.enter_context(transaction.atomic(self._alias))
             self._is_open = True
 
-    async def run_sync(self, call: Callable[[Any], T]) -> T:
+    async def run_sync[T](self, call: Callable[[Any], T]) -> T:
         return call(self._database)
 
     async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
@@ -138,7 +136,7 @@ class DjangoWork:
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
             return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
 
-    async def on_connection(self, call: Callable[[Connection], T]) -> T:
+    async def on_connection[T](self, call: Callable[[Connection], T]) -> T:
         watch = watches.get(self._alias)
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
             return call(borrow(self._database.connection))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -16,8 +16,8 @@ from acemq.engine.telemetry import text_of
 from acemq.errors import FatalError
 from acemq.stores.sql.refusals import claimant_for, with_claimant
 
-KeyFunction: TypeAlias = Callable[[Message[Any]], str]
-RunKeyFunction: TypeAlias = Callable[[Message[Any]], str | None]
+type KeyFunction = Callable[[Message[Any]], str]
+type RunKeyFunction = Callable[[Message[Any]], str | None]
 
 
 class MessageKeys(msgspec.Struct, frozen=True):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
 from sqlalchemy import Connection, text
 
@@ -17,8 +17,6 @@ from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
 from acemq.stores.sql.claim_sources import SourceProgress
-
-T = TypeVar("T")
 
 
 class Work(Protocol):
@@ -37,7 +35,7 @@ class Work(Protocol):
     async def begin(self, *, may_nest: bool = False) -> None:
         """Begin the transaction without a key. `may_nest`: it may be a savepoint in an open block of Django."""
 
-    async def run_sync(self, call: Callable[[Any], T]) -> T:
+    async def run_sync[T](self, call: Callable[[Any], T]) -> T:
         """Make a call with the synchronous session, or with Django's connection."""
         ...
 
@@ -49,7 +47,7 @@ class Work(Protocol):
         """Claim further keys in one statement. Those that the result lacks are left to `claim`."""
         ...
 
-    async def on_connection(self, call: Callable[[Connection], T]) -> T:
+    async def on_connection[T](self, call: Callable[[Connection], T]) -> T:
         """Run statements of acemq in the transaction of the claim."""
         ...
 

@@ -10,7 +10,7 @@ In memory, the number of partitions is not checked.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -22,15 +22,13 @@ from acemq.engine.connection import runtime_of
 if TYPE_CHECKING:
     from acemq.patterns.ordered.builder import Ordered
 
-T = TypeVar("T")
-
 
 def writes_its_topic(described: Ordered[Any]) -> bool:
     """Whether the queue reads a topic to which its program may also send."""
     return described.source is not None and described.is_external(described.source.topic)
 
 
-def as_on_its_broker(described: Ordered[T]) -> Ordered[T]:
+def as_on_its_broker[T](described: Ordered[T]) -> Ordered[T]:
     """Leave out `reading()` if the broker has no topics, and the program's own sends take the topic's place."""
     transport = runtime_of(described.connection).transport
     if implements(transport, DividesTopics) or imitates_topics(transport.capabilities):

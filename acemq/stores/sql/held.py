@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection
 from datetime import UTC, datetime, timedelta
 from itertools import accumulate
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from sqlalchemy import ColumnElement, Connection, Engine, TextClause, func, inspect, or_, select, text
@@ -28,8 +28,6 @@ from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import quoted_name
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import held_table
-
-R = TypeVar("R")
 
 PAGE_MESSAGES = 50
 PAGE_BYTES = 1_000_000
@@ -211,7 +209,7 @@ class DbHeldStore(TableStore):
 
         return await self._run(read)
 
-    async def _run(self, work: Work[R]) -> R:
+    async def _run[R](self, work: Work[R]) -> R:
         """On a server each statement commits by itself, so that a frozen process keeps no lock."""
         with self._engine.translate_errors(self._table):
             return await self._engine.run(work, None if self._engine.kind == "sqlite" else "AUTOCOMMIT")

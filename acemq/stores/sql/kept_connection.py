@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
@@ -13,8 +13,6 @@ from acemq._drivers.sql.driver_connection import is_ended_by_server
 from acemq._drivers.sql.engines import connecting
 from acemq._drivers.sql.isolation import begin_at, can_autocommit
 from acemq._util.aio import shielded
-
-R = TypeVar("R")
 
 KEEP_SECONDS = 5.0
 """After this time, the next call goes through the pool again, so that `pool_pre_ping` and `pool_recycle` apply."""
@@ -34,7 +32,7 @@ class KeptConnection:
         self._calls = 0
         self._is_closed = False
 
-    async def run(self, work: Work[R]) -> R:
+    async def run[R](self, work: Work[R]) -> R:
         """Run the work once, in autocommit if that is possible."""
         self._calls += 1
         taken = None
@@ -72,7 +70,7 @@ class KeptConnection:
             return _Taken(await self._engine.connect(), time.monotonic() + KEEP_SECONDS)
 
 
-def _run(connection: Connection, work: Work[R]) -> R:
+def _run[R](connection: Connection, work: Work[R]) -> R:
     """In autocommit, the transaction of SQLAlchemy stays open between calls. The server knows nothing of it."""
     if not connection.in_transaction():
         if not can_autocommit(connection):

@@ -15,7 +15,7 @@ from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import offsets_table
 
-_Key = dict[str, str | bytes]
+type _Key = dict[str, str | bytes]
 
 
 class DbOffsetStore(TableStore):

@@ -12,7 +12,7 @@ import sqlite3
 from collections.abc import Sequence
 from contextlib import closing
 from hashlib import sha256
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import Connection, Engine, event
 from sqlalchemy.exc import OperationalError
@@ -20,8 +20,6 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.caller_transaction import KEEPS_SAVEPOINTS, begins_at_first_write
 from acemq._drivers.sql.hooks import announce_statement
-
-E = TypeVar("E", Engine, AsyncEngine)
 
 _KIND = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -36,7 +34,7 @@ _MAX_READS = 1_000
 """Reads that are repeated. After more, SQLite's own rule applies."""
 
 
-def with_savepoints(engine: E) -> E:
+def with_savepoints[E: (Engine, AsyncEngine)](engine: E) -> E:
     """Return the engine, and make savepoints part of their transaction on it. `App(database=…)` does this.
 
     Python's SQLite driver begins a transaction at the first write, which may be within a savepoint. On this engine, a

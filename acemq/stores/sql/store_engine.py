@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from sqlalchemy import Connection, Engine, MetaData, Table
@@ -34,7 +34,6 @@ from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores.sql.kept_connection import KeptConnection
 
-R = TypeVar("R")
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
 NEEDS_UPGRADE = "needs an upgrade"
@@ -111,7 +110,7 @@ class StoreEngine:
                 await kept.close()
             await drop_idle(own)
 
-    async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
+    async def run[R](self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         """Run `work` in a short transaction of the store's own, and again after a deadlock or a conflict.
 
         By default each statement is a transaction on PostgreSQL, which saves two round trips.
@@ -120,7 +119,7 @@ class StoreEngine:
             return await self._run_on(self.engine, work, isolation)
         return await self._gate.run(lambda: self._run_on(self.engine, work, isolation))
 
-    async def run_urgently(self, work: Work[R]) -> R:
+    async def run_urgently[R](self, work: Work[R]) -> R:
         """Run the work, in a spare pool if the engine's has no idle connection. Handlers may be holding them all."""
         pool = self.sync_engine.pool
         if not isinstance(pool, QueuePool) or pool.checkedin() or not pool.checkedout():
@@ -135,7 +134,7 @@ class StoreEngine:
             if not self._spare_users:
                 await drop_idle(self._spare)
 
-    async def run_apart(self, work: Work[R]) -> R:
+    async def run_apart[R](self, work: Work[R]) -> R:
         """Run the work on a new connection, in any event loop."""
         apart = with_own_pool(self.engine)
         try:
@@ -143,7 +142,9 @@ class StoreEngine:
         finally:
             await drop_idle(apart)
 
-    async def _run_on(self, engine: AsyncEngine | Engine, work: Work[R], isolation: IsolationLevel | None = None) -> R:
+    async def _run_on[R](
+        self, engine: AsyncEngine | Engine, work: Work[R], isolation: IsolationLevel | None = None
+    ) -> R:
         if (of_test := connection_behind(self.sync_engine)) is not None:
             return work(borrow(of_test))
         if self._kept is not None and engine is self.engine:
@@ -202,7 +203,7 @@ class StoreEngine:
         # PostgreSQL needs one transaction, too: otherwise the lock would end with the statement that takes it.
         await self.run(work, "READ COMMITTED" if self.kind == "postgresql" else None)
 
-    async def run_unbegun(self, work: Work[R]) -> R:
+    async def run_unbegun[R](self, work: Work[R]) -> R:
         """Run work that begins its own transactions."""
         if (of_test := connection_behind(self.sync_engine)) is not None:
             return work(borrow(of_test))

@@ -61,7 +61,7 @@ def same(found: Any, sent: Any) -> bool:
     if isinstance(sent, list):
         items = cast("Sequence[Any]", sent)
         others = cast("Sequence[Any]", found)
-        return len(others) == len(items) and all(map(same, others, items))
+        return len(others) == len(items) and all(map(same, others, items, strict=True))
     return bool(found == sent)
 
 

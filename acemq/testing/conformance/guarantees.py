@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-Facts = Mapping[str, Any]
+type Facts = Mapping[str, Any]
 """Capabilities as a report has them, with the measured values."""
 
 

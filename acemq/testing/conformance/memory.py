@@ -30,7 +30,7 @@ class MemoryFaults:
 
     async def swallow(self, on: bool) -> None:
         verb: Stallable
-        for verb in get_args(Stallable):
+        for verb in get_args(Stallable.__value__):
             (self._broker.stall if on else self._broker.release)(verb)
 
     async def restart(self) -> None:

@@ -16,7 +16,7 @@ from acemq.testing.conformance.guarantees import ROWS, GuaranteeRow, guarantees,
 from acemq.testing.conformance.jobs.guarantees import JOB_ROWS
 from acemq.testing.conformance.scenario import Scenario
 
-ResultData = Mapping[str, Any]
+type ResultData = Mapping[str, Any]
 """Result of a scenario, as `ScenarioResult.as_dict` returns it."""
 
 KIT = 1

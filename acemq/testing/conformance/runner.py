@@ -30,7 +30,7 @@ TASKS_END_SECONDS = 2.0
 _LEFT_BY_ASYNCPG = "Future exception was never retrieved: ConnectionError('unexpected connection_lost() call')"
 """asyncpg leaves this if a login is cancelled just as its socket opens. No caller can reach that future."""
 
-Outcome = Literal["passed", "failed", "skipped", "gap"]
+type Outcome = Literal["passed", "failed", "skipped", "gap"]
 
 
 class ScenarioResult(msgspec.Struct, kw_only=True):

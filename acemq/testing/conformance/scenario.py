@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -76,8 +76,8 @@ _LAST_OF_GROUP = {
 }
 """The last scenario number of each group, for transports (C) and job stores (J)."""
 
-Body: TypeAlias = "Callable[[Any, Workbench], Coroutine[Any, Any, None]]"
-Test: TypeAlias = Callable[[Any, Callable[[str, object], None]], None]
+type Body = Callable[[Any, Workbench], Coroutine[Any, Any, None]]
+type Test = Callable[[Any, Callable[[str, object], None]], None]
 
 
 def scenario(id: str, title: str, *needs: str, small: bool = False) -> Callable[[Body], Test]:

@@ -12,7 +12,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self
 from urllib.parse import urlsplit, urlunsplit
 from weakref import WeakKeyDictionary
 
@@ -20,10 +20,9 @@ from acemq._util.aio import TaskSet
 from acemq.core.transport import Transport
 from acemq.testing.conformance.hooks import NotSupplied
 
-T = TypeVar("T")
-Action = Callable[[], Awaitable[object] | object]
-Switch = Callable[[bool], Awaitable[object] | object]
-Readdress = Callable[[bytes, int], bytes]
+type Action = Callable[[], Awaitable[object] | object]
+type Switch = Callable[[bool], Awaitable[object] | object]
+type Readdress = Callable[[bytes, int], bytes]
 
 _CHUNK_BYTES = 64 * 1024
 
@@ -76,7 +75,7 @@ class TcpFaults:
         """URL of the proxy, for `make`."""
         return self._url
 
-    def behind(self, make: Callable[[str], T]) -> T:
+    def behind[T](self, make: Callable[[str], T]) -> T:
         """Call `make` with the URL of a listener of its own, so that `abandon` can cut off this client alone."""
         listener = self._call(self._new_listener)
         made = make(self._url_of(listener))
@@ -137,7 +136,7 @@ class TcpFaults:
 
     # The thread
 
-    def _call(self, what: Callable[[], T]) -> T:
+    def _call[T](self, what: Callable[[], T]) -> T:
         async def call() -> T:
             return what()
 
@@ -231,7 +230,7 @@ class _Listener:
             await asyncio.gather(
                 self._forward(from_client, to_server), self._forward(from_server, to_client, self._readdress)
             )
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             pass  # one side closed its connection, or the test cut it
         finally:
             for writer in mine:

@@ -75,5 +75,5 @@ def _meaning(name: str, text: str) -> object:
         if name == "Policy":
             return QueuePolicy(text).foreign_statements
         return json.loads(text, parse_int=str)
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         return text

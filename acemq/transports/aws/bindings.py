@@ -14,7 +14,7 @@ from acemq.errors import TopologyError
 
 from .directory import AwsDirectory, AwsTarget, all_of
 from .errors import CallRefused
-from .filters import EVERYTHING, Filter, filter_for, filter_without, includes, to_policy
+from .filters import EVERYTHING, Clause, Filter, filter_for, filter_without, includes, to_policy
 from .policy import QueuePolicy
 from .reconnector import AwsReconnector
 from .routes import list_subscriptions, read_filter
@@ -120,7 +120,7 @@ class AwsBindings:
     async def _subscribe(
         self, topic: AwsTarget, queue: AwsTarget, wanted: WantedSubscription, present: SnsSubscription | None
     ) -> bool:
-        clauses = Filter().union(*wanted.filters.values())
+        clauses = frozenset[Clause]().union(*wanted.filters.values())
         try:
             if present is None:
                 filtered = {} if clauses >= EVERYTHING else {"FilterPolicy": to_policy(clauses)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Hashable, Iterable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -15,8 +15,6 @@ from acemq.core.transport import AccessDenied, Capabilities, ExchangeMissing, Ki
 from .capabilities import of_queue, of_topic
 from .names import FIFO_SUFFIX, is_topic_arn, name_at_aws, name_in
 from .reconnector import CALL_SECONDS, AwsReconnector
-
-T = TypeVar("T")
 
 MAX_KNOWN_TARGETS = 10_000
 
@@ -63,7 +61,7 @@ class AwsDirectory:
             return await self.read(kind, name)
         return None
 
-    async def share(self, key: Hashable, work: Callable[[], Coroutine[Any, Any, T]], until: float) -> T:
+    async def share[T](self, key: Hashable, work: Callable[[], Coroutine[Any, Any, T]], until: float) -> T:
         """Run a lookup once for all callers that need it now. Each of them has its own time limit."""
 
         def join() -> Awaitable[T]:
@@ -94,7 +92,7 @@ class AwsDirectory:
             try:
                 address = await self._address_of(kind, self.name_at_aws(kind, name, is_fifo=is_fifo))
                 return await self._describe(kind, name, address)
-            except (QueueMissing, ExchangeMissing):
+            except QueueMissing, ExchangeMissing:
                 pass
             except AccessDenied as error:
                 # A policy may name only one of the two. A denial of the FIFO name alone thus says nothing.
@@ -132,7 +130,7 @@ class AwsDirectory:
         return target
 
 
-async def all_of(work: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
+async def all_of[T](work: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     """Run the calls concurrently. If one fails, the others end first, so that none is left behind."""
     results: list[T] = []
     for result in await asyncio.gather(*work, return_exceptions=True):

@@ -31,8 +31,8 @@ EMPTY_BODY = "-"
 """Stands for an empty body, which SQS refuses."""
 SYSTEM_ATTRIBUTES = ["ApproximateReceiveCount", "SentTimestamp", "MessageGroupId"]
 
-Attributes = Mapping[str, Mapping[str, Any]]
-BodyEncoding = Literal["t", "b", "z"]
+type Attributes = Mapping[str, Mapping[str, Any]]
+type BodyEncoding = Literal["t", "b", "z"]
 """Text, base64, or empty."""
 
 

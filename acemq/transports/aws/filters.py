@@ -30,10 +30,10 @@ class FilterCondition(NamedTuple):
     value: str | int
 
 
-Clause = frozenset[FilterCondition]
-Filter = frozenset[Clause]
+type Clause = frozenset[FilterCondition]
+type Filter = frozenset[Clause]
 
-EVERYTHING: Filter = frozenset({Clause()})
+EVERYTHING: Filter = frozenset({frozenset()})
 
 
 def attributes_of(key: str) -> dict[str, str | int]:
@@ -70,7 +70,7 @@ def filter_for(binding: Binding, kind: ExchangeKind) -> Filter:
         ends.append(FilterCondition(TAIL if head else KEY, "suffix", ".".join(["", *tail])))
     if "*" in middle or (head and tail):
         count = FilterCondition(WORDS, ">=" if "#" in middle else "=", len(words) - middle.count("#"))
-        return frozenset({Clause([count, *ends])})
+        return frozenset({frozenset([count, *ends])})
     if not ends:
         return EVERYTHING
     alone = ".".join(head or tail)  # `#` also stands for no word
@@ -84,7 +84,7 @@ def filter_without(present: Filter, request: Unbinding, kind: ExchangeKind) -> F
     """
     binding = request.binding
     removed = filter_for(binding, kind)
-    kept = Filter().union(*(filter_for(each, kind) for each in request.kept))
+    kept = frozenset[Clause]().union(*(filter_for(each, kind) for each in request.kept))
     if not (kept or request.force):
         if removed == EVERYTHING and kind == "topic":
             raise TopologyError(
@@ -93,7 +93,7 @@ def filter_without(present: Filter, request: Unbinding, kind: ExchangeKind) -> F
                 advice="Remove the binding with the topology that has the others, or force it if there are none",
             )
         if len(removed) > 1:  # The key `order` belongs to the pattern `order.#`, but may also be a binding of its own.
-            removed = Filter(clause for clause in removed if all(each.operator != "is" for each in clause))
+            removed = frozenset(clause for clause in removed if all(each.operator != "is" for each in clause))
     rest = present - removed
     return rest | kept | {key for clause in rest if (key := _key_of_open_pattern(clause)) in present}
 
@@ -102,15 +102,15 @@ def _key_of_open_pattern(clause: Clause) -> Clause:
     """Return the clause for `order` if this is the other one of `order.#` or `#.order`, and else the same clause."""
     match list(clause):
         case [FilterCondition(_, "prefix", str(head))]:
-            return Clause([FilterCondition(KEY, "is", head[:-1])])
+            return frozenset([FilterCondition(KEY, "is", head[:-1])])
         case [FilterCondition(_, "suffix", str(tail))]:
-            return Clause([FilterCondition(KEY, "is", tail[1:])])
+            return frozenset([FilterCondition(KEY, "is", tail[1:])])
         case _:
             return clause
 
 
 def _one_of(conditions: list[FilterCondition]) -> Filter:
-    return frozenset(Clause([condition]) for condition in conditions)
+    return frozenset(frozenset([condition]) for condition in conditions)
 
 
 def _inexpressible(binding: Binding, capability: str, advice: str) -> CapabilityError:
@@ -149,11 +149,11 @@ def from_policy(text: str) -> Filter | None:
         policy: dict[str, Any] = json.loads(text or "{}")
         choices: list[dict[str, Any]] = policy["$or"] if policy.keys() == {"$or"} else [policy]
         return frozenset(
-            Clause(conditions)
+            frozenset(conditions)
             for choice in choices
             for conditions in product(*(_read_values(name, values) for name, values in choice.items()))
         )
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return None
 
 

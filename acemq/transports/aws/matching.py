@@ -11,7 +11,7 @@ from typing import Any
 
 from .envelope import Attributes
 
-FilterPolicy = Mapping[str, list[Any]]
+type FilterPolicy = Mapping[str, list[Any]]
 """The rules for each attribute, of which one must hold. `$or` has policies instead. The empty one matches all."""
 
 _COMPARISONS: dict[str, Callable[[float, float], bool]] = {

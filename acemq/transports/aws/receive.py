@@ -72,7 +72,7 @@ class SqsReceiver:
                 MessageSystemAttributeNames=SYSTEM_ATTRIBUTES,
                 **({} if attempt is None else {"ReceiveRequestAttemptId": attempt.id}),
             )
-        except (TimedOut, NotConnected):
+        except TimedOut, NotConnected:
             if attempt is not None:
                 self._unanswered.append(attempt)
             raise
@@ -184,7 +184,7 @@ class SqsPull:
             if self._is_wanted:
                 return await self._receiver.receive(self._most, seconds)
             return {}
-        except (NotConnected, TimedOut):
+        except NotConnected, TimedOut:
             if self._server.is_connected:
                 raise
             return {}

@@ -11,7 +11,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from itertools import count
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 from urllib.parse import urlsplit
 
 from botocore import xform_name
@@ -30,9 +30,8 @@ from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 from .errors import CredentialsRefused, no_credentials, silent, translate
 from .options import AwsOptions
 
-T = TypeVar("T")
-Service = Literal["sqs", "sns", "sts"]
-Answer = dict[str, Any]
+type Service = Literal["sqs", "sns", "sts"]
+type Answer = dict[str, Any]
 
 CALL_SECONDS = 10.0
 """Time limit of a call with its repetitions, where the caller gives none."""
@@ -128,7 +127,7 @@ class AwsReconnector(BaseReconnector):
         """Make a call that can be repeated without harm."""
         return await self.retry(lambda: self.call(service, operation, **parameters), self.time() + CALL_SECONDS)
 
-    async def retry(self, work: Callable[[], Awaitable[T]], until: float) -> T:
+    async def retry[T](self, work: Callable[[], Awaitable[T]], until: float) -> T:
         """Run work once connected, and again after passing failures. `until`: by the event loop's clock."""
         seconds = until - self.time()
         tries = count()
@@ -139,7 +138,7 @@ class AwsReconnector(BaseReconnector):
                     return await work()
             except TimeoutError:
                 raise silent(self.name, round(seconds, 1)) from None
-            except (NotConnected, TimedOut, Blocked):
+            except NotConnected, TimedOut, Blocked:
                 if self.time() + (pause := self._backoff.pause(next(tries))) >= until:
                     raise
             await asyncio.sleep(pause)
@@ -220,7 +219,7 @@ class AwsReconnector(BaseReconnector):
             raise silent(self.name, CALL_SECONDS) from None
         except CredentialsRefused:
             raise
-        except (QueueMissing, AccessDenied, Blocked):
+        except QueueMissing, AccessDenied, Blocked:
             self.answered_at = self._clock.monotonic()
 
     async def _start_session(self) -> None:

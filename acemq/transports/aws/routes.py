@@ -92,7 +92,7 @@ class TopicRoutes:
             return {} if is_on_body else msgspec.json.decode(text, type=FilterPolicy)
         except ExchangeMissing:
             return None
-        except (AccessDenied, msgspec.DecodeError):  # such as a subscription of another account
+        except AccessDenied, msgspec.DecodeError:  # such as a subscription of another account
             return {}
 
 

@@ -135,7 +135,7 @@ class AwsTopology:
     async def _kind_of(self, topic: AwsTarget) -> ExchangeKind:
         answer = await self._server.ask("sns", "ListTagsForResource", ResourceArn=topic.arn)
         kind = next((tag["Value"] for tag in answer.get("Tags", ()) if tag["Key"] == KIND_TAG), None)
-        return cast("ExchangeKind", kind) if kind in get_args(ExchangeKind) else "topic"
+        return cast("ExchangeKind", kind) if kind in get_args(ExchangeKind.__value__) else "topic"
 
     def _compare_exchange(self, exchange: Exchange, topic: AwsTarget | None, kind: str | None) -> Iterator[Finding]:
         return self._compare("exchange", exchange, topic, {"kind": exchange.kind}, {"kind": kind})

@@ -5,13 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
-from typing import Any, Generic, TypeVar
-
-Item = TypeVar("Item")
-Answer = TypeVar("Answer")
+from typing import Any
 
 
-class BatchRequest(Generic[Item, Answer]):
+class BatchRequest[Item, Answer]:
     """The items of one caller, and the future for their results."""
 
     __slots__ = ("deadline", "future", "is_sent", "items")
@@ -31,7 +28,7 @@ class BatchRequest(Generic[Item, Answer]):
             self.future.set_result([answer] * len(self.items))
 
 
-class Coalescer(Generic[Item, Answer]):
+class Coalescer[Item, Answer]:
     """Collects items and passes them to `run_batch`, in a limited number of concurrent batches."""
 
     def __init__(

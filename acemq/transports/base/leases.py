@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 
@@ -28,9 +28,6 @@ class DeliveryLease(msgspec.Struct, eq=False, kw_only=True):
             self.holder.held[self] = emptied
 
 
-L = TypeVar("L", bound=DeliveryLease)
-
-
 class LeaseHolder(Protocol):
     held: dict[Any, Delivery]
 
@@ -41,7 +38,7 @@ class LeaseHolder(Protocol):
         """Note the new end of a lease, which may be earlier than before."""
 
 
-class PulledDeliveries(Generic[L]):
+class PulledDeliveries[L: DeliveryLease]:
     """The `LeaseHolder` of all pulls of a transport."""
 
     def __init__(self) -> None:
@@ -62,7 +59,7 @@ class PulledDeliveries(Generic[L]):
             self._prune_at = 2 * len(self.held)
 
 
-async def renew_held(
+async def renew_held[L: DeliveryLease](
     batch: Sequence[Delivery], kind: type[L], until: float, write: Callable[[list[L]], Awaitable[Collection[L]]]
 ) -> list[Delivery]:
     """Do `renew_apart` with `write`, which returns the leases that it has renewed.

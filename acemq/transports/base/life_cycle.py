@@ -7,7 +7,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from acemq._util.aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
 from acemq._util.inspection import check_plain_function
@@ -40,11 +40,8 @@ class ReconnectingParts(OpenParts, Protocol):
 
 _ENDED_PHASES = (Phase.CLOSING, Phase.CLOSED)
 
-P = TypeVar("P", bound=OpenParts)
-R = TypeVar("R", bound=ReconnectingParts)
 
-
-class LifeCycle(ABC, Generic[P]):
+class LifeCycle[P: OpenParts](ABC):
     """Implements `open`, `open_at_once` and `close` of a transport, and keeps its phase."""
 
     def __init__(
@@ -93,7 +90,7 @@ class LifeCycle(ABC, Generic[P]):
                 self._enter_phase(Phase.NEW)
             raise
 
-    async def open_at_once(self: LifeCycle[R]) -> None:
+    async def open_at_once[R: ReconnectingParts](self: LifeCycle[R]) -> None:
         self._begin().open_at_once()
 
     async def close(self, grace: timedelta = timedelta(seconds=5)) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial
-from typing import TypeVar
 
 import msgspec
 
@@ -16,16 +15,15 @@ from acemq.core.retry import Backoff
 from acemq.core.transport import LeaseTerms
 from acemq.errors import ConfigurationError
 
-S = TypeVar("S", bound=msgspec.Struct)
-QueryParser = Callable[[str, str], object]
-OptionCheck = Callable[[str, object], object]
+type QueryParser = Callable[[str, str], object]
+type OptionCheck = Callable[[str, object], object]
 """Refuses a wrong value. The check of a duration returns it as a `timedelta`."""
 
 SHORTEST_LEASE = timedelta(seconds=1)
 LONGEST_LEASE = timedelta(hours=12)
 
 
-def merge_options(
+def merge_options[S: msgspec.Struct](
     kind: type[S],
     title: str,
     query: Mapping[str, str],
@@ -62,7 +60,7 @@ def lease_terms(default: timedelta) -> LeaseTerms:
 def parse_seconds(option: str, text: str) -> timedelta:
     try:
         return timedelta(seconds=float(text))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise ConfigurationError(f"{option}={text!r} must be a number of seconds") from None
 
 

@@ -8,7 +8,6 @@ import random
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
-from typing import TypeVar
 
 from acemq._util.aio import TaskSet, end_task, supervise
 from acemq.core.clock import Clock, InterruptibleSleep, sleep
@@ -17,8 +16,6 @@ from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import ClosedError, SecurityError
 
 from .events import Condition
-
-T = TypeVar("T")
 
 FIRST_RECONNECT_SECONDS = 0.1
 """Longest pause before the first attempt after a loss. It is random, so that many clients do not reconnect at once."""
@@ -134,7 +131,7 @@ class BaseReconnector(ABC):
             self.phase = Phase.CLOSING
         await self._stop_reconnecting()
 
-    async def result_of(self, task: asyncio.Task[T]) -> T:
+    async def result_of[T](self, task: asyncio.Task[T]) -> T:
         """Wait for a task of `track`, which closing may cancel. A cancelled caller only stops waiting."""
         await asyncio.wait([task])
         if task.cancelled():

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Generic, TypeVar
 
 from acemq.core.topology import Binding, ExchangeKind, matches
-
-Q = TypeVar("Q")
 
 ROUTE_CACHE_SIZE = 4096
 """Cached routing keys. Keys may hold ids, so the cache is emptied when it is full."""
@@ -20,7 +17,7 @@ _MATCHING_PATTERNS: dict[ExchangeKind, Callable[[Iterable[str], str], Iterable[s
 """The patterns of an exchange that match a routing key."""
 
 
-class TopologySnapshot(Generic[Q]):
+class TopologySnapshot[Q]:
     """Exchanges, queues and bindings at one version. `Q` is the transport's own record of a queue."""
 
     def __init__(

@@ -6,13 +6,12 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from math import inf
-from typing import Generic
 
 from acemq.core.clock import Clock, Timer
 from acemq.core.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
 
 from .events import TimedEvent
-from .leases import L
+from .leases import DeliveryLease
 
 
 class PolledSubscription(ABC):
@@ -96,7 +95,7 @@ class PolledSubscription(ABC):
             self._log.exception("the sink of queue %r has failed; its deliveries stay unacknowledged", self.queue)
 
 
-class LeasedSubscription(PolledSubscription, Generic[L]):
+class LeasedSubscription[L: DeliveryLease](PolledSubscription):
     """A `LeaseHolder` that reports a delivery as lost when its lease ends."""
 
     def __init__(

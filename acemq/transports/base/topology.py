@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 from msgspec.structs import replace
@@ -37,9 +37,6 @@ class QueueRecord(Protocol):
 
     @property
     def queue(self) -> Queue: ...
-
-
-Q = TypeVar("Q", bound=QueueRecord)
 
 
 def with_dead_letter_queues(topology: Topology) -> Topology:
@@ -102,7 +99,7 @@ def check_bindings(
 # Comparing
 
 
-def find_differences(topology: Topology, stored: TopologySnapshot[Q]) -> Iterator[Finding]:
+def find_differences[Q: QueueRecord](topology: Topology, stored: TopologySnapshot[Q]) -> Iterator[Finding]:
     """Compare a topology with the stored one, on a server whose queues all keep their order."""
     for exchange in topology.exchanges:
         kind = stored.exchanges.get(exchange.name)

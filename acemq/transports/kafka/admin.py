@@ -46,9 +46,9 @@ _WRONG_NODE = ("NOT_COORDINATOR", "NOT_LEADER_FOR_PARTITION", "FENCED_LEADER_EPO
 """After these errors, the client may go on asking a node that is dead, or no longer in charge."""
 _NO_TOPIC = ("UNKNOWN_TOPIC_OR_PART", "UNKNOWN_TOPIC_ID", "TOPIC_EXCEPTION")
 
-Partition = tuple[str, int]
+type Partition = tuple[str, int]
 """A topic, and the number of one of its partitions."""
-Request = Callable[[Any, float], Mapping[Any, Future[Any]]]
+type Request = Callable[[Any, float], Mapping[Any, Future[Any]]]
 """Calls a method of the admin client with a time limit. It returns a future for each subject."""
 
 

@@ -11,7 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
@@ -23,8 +23,6 @@ from acemq.transports.base.events import TimedEvent
 
 from .entries import TOPOLOGY_TOPIC
 from .options import KafkaAddress, KafkaOptions
-
-C = TypeVar("C", bound=Consumer | Producer | AdminClient)
 
 log = logging.getLogger("acemq.kafka")
 
@@ -140,7 +138,7 @@ class Clients:
         return self.credentials.password, expiry, self.credentials.user, self.address.oauth_extensions()
 
 
-class ClientThread(ABC, Generic[C]):
+class ClientThread[C: Consumer | Producer | AdminClient](ABC):
     """A client, and the thread that polls it and closes it. A blocked event loop does not hold the thread up."""
 
     def __init__(

@@ -37,7 +37,7 @@ _RENEW_IN_OUTAGE_SECONDS = 10.0
 _ADVERTISED_NODE = re.compile(r"(?:\w+://)?\[?([^\s\]]+)\]?:(\d+)/\d+: ")
 """The beginning of an error about a node, such as `kafka1:9092/1: `. A host of the URL has `/bootstrap` instead."""
 
-Nodes = Collection[tuple[str, int]]
+type Nodes = Collection[tuple[str, int]]
 
 
 class _Answer(NamedTuple):

@@ -24,7 +24,7 @@ MAX_CLIENTS = 8
 _IDLE_SECONDS = 30.0
 """Time for which a client waits for the next question about its group."""
 
-_Answer = Future[list[TopicPartition]]
+type _Answer = Future[list[TopicPartition]]
 
 
 class _Question(NamedTuple):
@@ -95,7 +95,7 @@ class CommitReader:
 
     def ask(self, group: str, partitions: list[TopicPartition], seconds: float) -> _Answer:
         """A question gets no answer if it waits behind a failed one, or if its turn does not come in time."""
-        answer = _Answer()
+        answer: _Answer = Future()
         self._waiting.append(_Question(group, partitions, time.monotonic() + seconds, answer))
         self._hand_out()
         return answer

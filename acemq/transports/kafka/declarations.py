@@ -37,7 +37,7 @@ PRIVATE_SECONDS = 1_800.0
 RENEW_SECONDS = 300.0
 _SETTINGS_SECONDS = 5.0
 
-Owner = QueueEntry | ExchangeEntry
+type Owner = QueueEntry | ExchangeEntry
 
 
 class Declarations:

@@ -109,4 +109,4 @@ class MarkEntry(msgspec.Struct, frozen=True, tag="mark"):
         return f"{self.kind} {self.queue} {self.topic_id} {self.number}"
 
 
-Entry = QueueEntry | ExchangeEntry | ExternalEntry | BindingEntry | MarkEntry
+type Entry = QueueEntry | ExchangeEntry | ExternalEntry | BindingEntry | MarkEntry

@@ -38,7 +38,7 @@ class Assignment:
         self.is_over = False
 
 
-Commits = Mapping[Partition, tuple[Assignment, Commit]]
+type Commits = Mapping[Partition, tuple[Assignment, Commit]]
 
 
 class GroupEvents(Protocol):

@@ -220,7 +220,7 @@ class RecordWriter:
         try:
             async with asyncio.timeout_at(deadline):
                 return int((await self._admin.settings_of([topic]))[topic]["max.message.bytes"])
-        except (AcemqError, TimeoutError, KeyError):
+        except AcemqError, TimeoutError, KeyError:
             return None
 
 

@@ -65,7 +65,7 @@ class FeedProgress(msgspec.Struct):
         try:
             is_owned, span, *numbers = _decode(text)
             runs = list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
-        except (ValueError, msgspec.DecodeError):
+        except ValueError, msgspec.DecodeError:
             return FeedProgress(commit.offset)
         if not all(0 <= each < _MAX_NUMBER for each in (span, *numbers)) or sum(numbers[1::3]) > _MAX_OPEN:
             return FeedProgress(commit.offset)

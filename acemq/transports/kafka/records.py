@@ -56,8 +56,8 @@ _MAX_SHOWN_KEY = 200
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _read_names = lru_cache(maxsize=64)(msgspec.json.Decoder(tuple[str, ...]).decode)
 
-RecordHeaders = list[tuple[str, str | bytes | None]]
-_Pairs = Sequence[tuple[str, bytes | None]]
+type RecordHeaders = list[tuple[str, str | bytes | None]]
+type _Pairs = Sequence[tuple[str, bytes | None]]
 
 
 class NewRecord(msgspec.Struct, gc=False):
@@ -264,7 +264,7 @@ def _pairs_of(message: Message) -> _Pairs | None:
     """Return the headers. `None`: a name is not UTF-8, and so the client gives none of them."""
     try:
         return cast("list[tuple[str, bytes | None]]", _headers_of(message) or [])
-    except (UnicodeDecodeError, SystemError):
+    except UnicodeDecodeError, SystemError:
         message.set_headers([(_IN_JSON, None)])  # The client would keep its half-made list. This one is a fault, too.
         return None
 

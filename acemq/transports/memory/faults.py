@@ -11,10 +11,10 @@ from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError
 
-Stallable = Literal[
+type Stallable = Literal[
     "publish", "settle", "renew", "subscribe", "pull", "apply", "depth", "exists", "delete", "purge", "deliver"
 ]
-VERBS: tuple[str, ...] = get_args(Stallable)
+VERBS: tuple[str, ...] = get_args(Stallable.__value__)
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,7 @@ class Raises:
     error: BaseException
 
 
-Effect = Literal["refuse", "fail", "lose_answer"] | Delay | Raises
+type Effect = Literal["refuse", "fail", "lose_answer"] | Delay | Raises
 """`refuse` and `fail`: not done. `lose_answer`: done, and reported as failed. `delay(d)`: done after d, by the broker's
 clock. `raises(error)`: the call raises. Only a publish distinguishes `refuse` from `fail`."""
 

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from math import ceil
-from typing import TypeVar, assert_never
+from typing import assert_never
 from weakref import WeakSet
 
 from acemq._util.checks import check_range
@@ -45,7 +45,6 @@ from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Sub
 CALL_TIMEOUT_SECONDS = 10.0
 """Time limit of operations that get none from their caller."""
 
-T = TypeVar("T")
 
 _PUBLISHES_PER_TURN = 64
 """After this number of publishes in a row, the event loop gets a turn."""
@@ -90,7 +89,7 @@ class MemoryTransport:
 
     # Planned faults
 
-    async def _call(self, verb: str, subject: object, act: Callable[[ClientLink], T]) -> T:
+    async def _call[T](self, verb: str, subject: object, act: Callable[[ClientLink], T]) -> T:
         """Run an operation: wait for the connection, apply planned faults, then act."""
         connection = self._connection
         connection.check_open()

@@ -20,7 +20,7 @@ from acemq.transports.memory.profiles import Profile
 if TYPE_CHECKING:
     from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Subscription
 
-MessageState = Literal["ready", "held", "delayed", "gone"]
+type MessageState = Literal["ready", "held", "delayed", "gone"]
 READY: Final = "ready"
 HELD: Final = "held"
 DELAYED: Final = "delayed"

@@ -9,7 +9,7 @@ import asyncio
 import logging
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -257,4 +257,4 @@ class Subscription(DeliveryHolder):
         return calls
 
 
-SinkCall: TypeAlias = tuple[Subscription, Callable[..., None], tuple[object, ...]]
+type SinkCall = tuple[Subscription, Callable[..., None], tuple[object, ...]]

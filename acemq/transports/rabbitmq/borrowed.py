@@ -261,7 +261,7 @@ def _encoded_properties(properties: Basic.Properties) -> bytes:
                     if name == "headers"
                     else properties.encode_property(name, value)
                 )
-            except (BadHeader, ValueError, TypeError):
+            except BadHeader, ValueError, TypeError:
                 return b""  # read as a fault of this message
     return flags.to_bytes(2, "big") + values
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TypeVar
 
 from aiormq import Channel, spec
 
@@ -16,13 +15,10 @@ from . import methods
 from .availability import SILENCE_SECONDS, SilentQueue, look_up
 from .connection import AmqpConnection, close_channel
 
-T = TypeVar("T")
-Item = TypeVar("Item")
-
 ITEMS_PER_CHANNEL = 16
 MAX_CHANNELS_AT_ONCE = 8
 
-Method = Callable[[Channel], Awaitable[T]]
+type Method[T] = Callable[[Channel], Awaitable[T]]
 
 
 class BrokerCalls:
@@ -35,7 +31,7 @@ class BrokerCalls:
         self.channel: Channel | None = None
         self.on_answer: Callable[[], None] = lambda: None
 
-    async def call(self, question: Method[T]) -> T:
+    async def call[T](self, question: Method[T]) -> T:
         return await self._on_channel(lambda channel: self._connection.call(question(channel)))
 
     async def look_up(self, queue: str, patience: float) -> spec.Queue.DeclareOk:
@@ -48,7 +44,9 @@ class BrokerCalls:
         else:
             await self.call(lambda channel: methods.check(channel, kind, name))
 
-    async def for_each(self, do: Callable[[BrokerCalls, Item], Awaitable[T]], items: Sequence[Item]) -> list[T]:
+    async def for_each[Item, T](
+        self, do: Callable[[BrokerCalls, Item], Awaitable[T]], items: Sequence[Item]
+    ) -> list[T]:
         """Return the results in the order of the items. A channel takes one call at a time, so many get several."""
         if len(items) <= ITEMS_PER_CHANNEL:
             return [await do(self, item) for item in items]
@@ -62,7 +60,7 @@ class BrokerCalls:
         results = await side_by_side(on_own_channel, parts, most=MAX_CHANNELS_AT_ONCE)
         return [result for of_part in results for result in of_part]
 
-    async def _on_channel(self, work: Method[T]) -> T:
+    async def _on_channel[T](self, work: Method[T]) -> T:
         if self.channel is None:
             self.channel = await self._connection.open_channel()
         try:

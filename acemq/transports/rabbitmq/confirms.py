@@ -70,7 +70,7 @@ class PendingBatch:
         return cast("list[PublishResult]", self.results)
 
 
-_PendingMessage = tuple[PendingBatch, int]
+type _PendingMessage = tuple[PendingBatch, int]
 """A message: its batch and its index there."""
 
 MAX_EXPIRED_PUBLISHES = 10_000

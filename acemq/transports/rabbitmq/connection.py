@@ -14,7 +14,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 from urllib.parse import quote
 
 import aiormq
@@ -31,9 +31,6 @@ from .address import BrokerAddress, Host
 from .authentication import Authenticator
 from .broker_errors import channel_error
 from .protocol import CLOSED_LOCALLY, AmqpProtocol, ChannelHandler, CloseReason
-
-T = TypeVar("T")
-
 
 CONNECT_TIMEOUT_SECONDS = 10.0
 """Time limit of one attempt, from the first packet to the opened virtual host."""
@@ -140,7 +137,7 @@ class AmqpConnection:
             self.protocol.attach(channel.number, handler)
         return channel
 
-    async def call(self, answer: Awaitable[T]) -> T:
+    async def call[T](self, answer: Awaitable[T]) -> T:
         """Await an answer of aiormq. `NotConnected` says why the connection was closed."""
         try:
             return await call_aiormq(answer)
@@ -401,7 +398,7 @@ _ERROR_CODES: dict[type[Exception], int] = {
 }
 
 
-async def call_aiormq(answer: Awaitable[T]) -> T:
+async def call_aiormq[T](answer: Awaitable[T]) -> T:
     """Await an answer of aiormq. Its errors become errors of the port with the broker's code, and its log lines are
     dropped."""
     token = _is_called_by_acemq.set(True)

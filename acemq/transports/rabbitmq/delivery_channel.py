@@ -71,7 +71,7 @@ class DeliveryChannel(ABC):
         fault = None
         try:
             read = frames.read_properties(properties)
-        except (IndexError, StructError):
+        except IndexError, StructError:
             read = frames.NO_PROPERTIES
             fault = "its properties cannot be read"
         exchange, routing_key = self._route

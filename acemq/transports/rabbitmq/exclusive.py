@@ -76,7 +76,7 @@ DEAD_CONSUMER_SECONDS = 5.0
 DEAD_CONSUMER_SECONDS_FROM_4_3 = 65.0
 """These versions requeue the deliveries of a lost node only after `consumer_disconnected_timeout`, 60 s."""
 
-IsOrphaned = Callable[[str], Awaitable[bool | None]]
+type IsOrphaned = Callable[[str], Awaitable[bool | None]]
 """See `availability.is_orphaned`."""
 
 

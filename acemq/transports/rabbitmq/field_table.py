@@ -224,7 +224,7 @@ class _Layout:
             entries = dict(zip(self._names, parts[1::2]))  # noqa: B905 (the keyword takes as long as the rest)
             for name in self._texts:
                 entries[name] = entries[name].decode()
-        except (StructError, UnicodeDecodeError):
+        except StructError, UnicodeDecodeError:
             return None
         return entries
 
@@ -275,7 +275,7 @@ def decode(raw: bytes, depth: int = 0) -> dict[str, HeaderValue]:
                 at = name_end + 9
             else:
                 out[name], at = _READERS[kind](raw, name_end + 1, depth)
-    except (IndexError, KeyError, StructError):
+    except IndexError, KeyError, StructError:
         pass
     return out
 
@@ -299,7 +299,7 @@ def _decode_string(raw: bytes) -> str | bytes:
         return raw  # bytes, so that a copy of the message carries the same
 
 
-_Reader = Callable[[bytes, int, int], tuple[HeaderValue, int]]
+type _Reader = Callable[[bytes, int, int], tuple[HeaderValue, int]]
 """Takes the bytes, the position after the type and the number of levels above. Returns the value and the position after
 it."""
 

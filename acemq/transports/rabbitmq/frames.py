@@ -386,7 +386,7 @@ def read_route(raw: bytes) -> tuple[str, str]:
 def parse_expiration(expiration: str | None) -> timedelta | None:
     try:
         return None if expiration is None else int(expiration) * _MILLISECOND
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

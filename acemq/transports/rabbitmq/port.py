@@ -13,7 +13,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import count
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -62,8 +62,6 @@ from .subscription import Subscription
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries
 
-T = TypeVar("T")
-
 log = logging.getLogger("acemq.rabbitmq")
 
 
@@ -94,7 +92,7 @@ class _OpenTransport:
         self._abandoned: dict[asyncio.Task[None], str] = {}
         """The tasks that cancelled calls of `subscribe` still have to finish, each with its queue."""
 
-    async def run_shielded(self, work: Coroutine[Any, Any, T]) -> T:
+    async def run_shielded[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Finish work with the broker even if the caller is cancelled."""
         return await self.reconnectors[-1].run_shielded(work)
 

@@ -303,7 +303,7 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
                 or data[body_end] != FRAME_END_BYTE
             ):
                 return at
-        except (IndexError, StructError):  # the rest has not arrived
+        except IndexError, StructError:  # the rest has not arrived
             return at
         assembler.expected_type = METHOD
         assembler.handler.on_content(data[at + 19 : header_end], data[header_end + 8 : body_end])

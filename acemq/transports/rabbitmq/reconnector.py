@@ -6,7 +6,7 @@ import asyncio
 import logging
 import random
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._util.aio import shielded
 from acemq.core.clock import Clock
@@ -18,8 +18,6 @@ from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 from .address import BrokerAddress, Host
 from .authentication import Authenticator
 from .connection import CONNECT_TIMEOUT_SECONDS, AmqpConnection, connect
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq.rabbitmq")
 
@@ -63,7 +61,7 @@ class Reconnector(BaseReconnector):
                 raise NotConnected("the transport is closing")
             await self._changed.wait()
 
-    async def run_shielded(self, work: Coroutine[Any, Any, T]) -> T:
+    async def run_shielded[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Await work that must not be interrupted. A cancelled caller stops waiting, and the work goes on.
 
         aiormq closes the channel of a cancelled call. If the broker does the same at that moment, the second close

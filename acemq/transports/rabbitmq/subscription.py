@@ -158,7 +158,7 @@ class Subscription:
                         self._channel = idle
                     else:
                         await idle.close()
-        except (TransportError, TimeoutError):
+        except TransportError, TimeoutError:
             pass  # the connection is closed or being closed
         finally:
             self._reopening = None

@@ -7,7 +7,7 @@ import logging
 from collections.abc import AsyncGenerator, Coroutine, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from aiormq import Channel, spec
 
@@ -61,8 +61,6 @@ from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
 from .quorum import count_reliably
 from .reconnector import Reconnector
 
-T = TypeVar("T")
-
 log = logging.getLogger("acemq.rabbitmq")
 
 _BIND_AGAIN_SECONDS = 2.0
@@ -70,7 +68,7 @@ _DEPTH_PATIENCE_SECONDS = 8.0
 """A queue with a long backlog may be slow to count it."""
 _MAX_COUNTS_AT_ONCE = 32
 
-_Key = tuple[str, str, str, str]
+type _Key = tuple[str, str, str, str]
 
 
 class DeclaredTopology:
@@ -381,7 +379,7 @@ class DeclaredTopology:
             raise QueueMissing(f"there is no queue {queue!r}", code=NOT_FOUND)
         return done.message_count
 
-    async def _ask(self, question: Method[T], what: str) -> T | None:
+    async def _ask[T](self, question: Method[T], what: str) -> T | None:
         """The broker's answer, or `None` if the object does not exist."""
         async with self._broker_calls() as broker:
             try:

@@ -5,14 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from acemq.transports.base.coalescer import BatchRequest, Coalescer
 
 from .keys import RedisQueue
-
-Item = TypeVar("Item")
-Answer = TypeVar("Answer")
 
 MAX_ITEMS_PER_SCRIPT = 500
 """Redis serves no other client during a script, and Lua can pass only 8,000 values to a command."""
@@ -21,7 +18,7 @@ CONCURRENT_SCRIPTS = 2
 """The server runs one batch while the client prepares the next."""
 
 
-class QueueBatches(Generic[Item, Answer]):
+class QueueBatches[Item, Answer]:
     """Each queue has its own batches, so a failed node of a cluster does not delay queues on the others."""
 
     def __init__(

@@ -31,7 +31,7 @@ MAX_MILLISECONDS = 2**50
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 
-FetchedEntry = tuple[bytes, int, bytes, bytes, bytes]
+type FetchedEntry = tuple[bytes, int, bytes, bytes, bytes]
 """Member, number of deliveries, headers, properties and body."""
 
 
@@ -129,7 +129,7 @@ def _time_of(milliseconds_text: bytes) -> datetime | None:
     """Another client can choose an id that is no time. Redis then gives all later entries such an id."""
     try:
         return _EPOCH + int(milliseconds_text) * _MILLISECOND
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -62,7 +62,7 @@ _MAX_CLOCK_ERROR_SECONDS = 0.25
 _SERVER_TICK_SECONDS = 0.1
 """Redis ends a wait up to this much late. A shorter wait than the longest is therefore ended by the client."""
 
-Purpose = Literal["consume", "expired", "leave"]
+type Purpose = Literal["consume", "expired", "leave"]
 
 
 class FetchReply(msgspec.Struct):
@@ -145,7 +145,7 @@ class RedisFetcher:
                     result = await self._server.run(scripts.FETCH, queue.keys, arguments)
                 else:
                     result = await self._wait_and_fetch(connection, wait, fetch_id, arguments)
-            except (ReplyLost, asyncio.CancelledError):
+            except ReplyLost, asyncio.CancelledError:
                 self._unanswered.append(fetch_id)
                 raise
             if result is None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from acemq._drivers.redis import RedisAddress
 from acemq._util.aio import OwnLoop, supervise
@@ -22,8 +21,6 @@ from .reconnector import CALL_SECONDS, RedisReconnector
 from .settle import REQUEUE, RedisSettler
 from .subscription import RedisSubscription
 from .topology import RedisTopology
-
-T = TypeVar("T")
 
 RELEASE_SECONDS = 0.7
 """Time after the grace period in which closing returns deliveries and private queues."""
@@ -54,7 +51,7 @@ class RedisParts:
         self.server.open_at_once()
         self._start_background()
 
-    async def call(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def call[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Run work that can be repeated, once connected. A cancelled caller only stops waiting."""
         until = self.server.time() + CALL_SECONDS
         await self.server.wait_connected(until)

@@ -41,7 +41,7 @@ _OUTDATED = refused(TimedOut("the topology has changed, and could not be read wi
 _UNSENT = refused(TimedOut("nothing was written within the time"))
 _UNANSWERED = PublishResult(Published.FAILED, TimedOut("no answer within the time"))
 
-Progress = dict[NewEntry, dict[str, PublishResult]]
+type Progress = dict[NewEntry, dict[str, PublishResult]]
 """Results of each message by queue. The empty name has a result that concerns the whole message."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._drivers.redis import Argument, CommandRefused, LossGuard, LuaScript, RedisAddress, RedisFacts, ReplyLost
 from acemq.core.clock import SYSTEM
@@ -18,8 +18,6 @@ from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 from . import scripts
 from .keys import topology_key
 from .options import RedisOptions, make_client
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq.redis")
 
@@ -72,7 +70,7 @@ class RedisReconnector(BaseReconnector):
         except ConfigurationError as error:  # a new connection has found other settings
             raise NotConnected(str(error), hosts=[self.name]) from error
 
-    async def retry(self, work: Callable[[], Awaitable[T]], until: float) -> T:
+    async def retry[T](self, work: Callable[[], Awaitable[T]], until: float) -> T:
         """Await work that can be repeated, again after each lost connection. No attempt begins after `until`."""
         while True:
             await self.wait_connected(until)

@@ -32,7 +32,7 @@ REMOVE = ""
 REQUEUE = "requeue 0 "
 UNDO_FETCH = "undo 0 "
 
-Change = tuple[EntryLease, str]
+type Change = tuple[EntryLease, str]
 
 
 class RedisSettler:

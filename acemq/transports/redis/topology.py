@@ -224,7 +224,7 @@ class RedisTopology:
         try:
             one = Topology(exchanges=topology.exchanges, queues=topology.queues, bindings=(binding,))
             check_bindings(one, self.stored.queues, self.stored.exchanges)
-        except (QueueMissing, ExchangeMissing):
+        except QueueMissing, ExchangeMissing:
             return False
         return True
 

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from datetime import timedelta
 from math import inf
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Concatenate
 
 import sqlalchemy as sa
 
@@ -39,9 +39,6 @@ from .wake_ups import WakeUps
 
 log = logging.getLogger("acemq.sql")
 
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 CLEANUP_INTERVAL_SECONDS = (15.0, 45.0)
 """Shortest and longest pause between two cleanups. The pause is random."""
@@ -100,7 +97,7 @@ def remove_messages_of_deleted_queues(connection: sa.Connection, now: int, conte
     return 0
 
 
-def _chunks(whole: list[T]) -> Iterator[list[T]]:
+def _chunks[T](whole: list[T]) -> Iterator[list[T]]:
     return (whole[first : first + MAX_ROWS_PER_DELETE] for first in range(0, len(whole), MAX_ROWS_PER_DELETE))
 
 
@@ -190,7 +187,9 @@ class SqlCleaner:
         if not is_finished:
             self.request_cleanup()
 
-    async def _run(self, work: Callable[Concatenate[sa.Connection, int, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def _run[**P, T](
+        self, work: Callable[Concatenate[sa.Connection, int, P], T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Run `work` in a transaction of its own, with the connection and the time before the other arguments."""
         return await self._reconnector.run_now(
             lambda connection: work(connection, self._database.now(), *args, **kwargs)

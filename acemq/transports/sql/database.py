@@ -15,7 +15,7 @@ from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
@@ -45,8 +45,6 @@ from acemq.errors import AcemqError, ConfigurationError
 
 from . import schema
 from .options import DatabaseOptions
-
-T = TypeVar("T")
 
 CONNECT_TIMEOUT_SECONDS = 10.0
 """Time limit of one attempt to connect."""
@@ -101,7 +99,7 @@ class Database(ABC):
         """Connect anew, and check the server and the tables. Raises a `TransportError`."""
 
     @abstractmethod
-    async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
+    async def run[T](self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         """Run `work` in a transaction and commit it.
 
         `autocommit`: each statement may be committed by itself, which saves round trips where a transaction costs some.
@@ -110,7 +108,7 @@ class Database(ABC):
         """
 
     @abstractmethod
-    async def run_apart(self, work: Work[T]) -> T:
+    async def run_apart[T](self, work: Work[T]) -> T:
         """Run `work` in a transaction on a new connection, in the event loop of another thread."""
 
     def has_open_connection(self) -> bool:
@@ -227,7 +225,7 @@ class ServerDatabase(Database):
             raise translated from error
         self._end_checkouts()  # Logins that began during the outage may have gone to the former server.
 
-    async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
+    async def run[T](self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         if self._engine is None:  # the pool would open a connection that nothing closes
             raise NotConnected("the transport is closing")
         if autocommit and self.dialect.array_statements:
@@ -239,7 +237,7 @@ class ServerDatabase(Database):
             await self._idle.popleft().close()  # makes room in the pool for the next connection
         return await self._run_pooled(self._transactional, self._begin, work)
 
-    async def run_apart(self, work: Work[T]) -> T:
+    async def run_apart[T](self, work: Work[T]) -> T:
         try:
             return await run_transaction(self._spare, self._begin, work)
         finally:
@@ -254,7 +252,7 @@ class ServerDatabase(Database):
     def _read_committed(self, connection: sa.Connection) -> AbstractContextManager[None]:
         return isolation_level(connection, None if self.options.engine is None else "READ COMMITTED")
 
-    async def _run_pooled(
+    async def _run_pooled[T](
         self, engine: AsyncEngine, begin: Callable[[sa.Connection], AbstractContextManager[object]], work: Work[T]
     ) -> T:
         def transaction(connection: sa.Connection) -> T:
@@ -267,7 +265,7 @@ class ServerDatabase(Database):
         finally:
             await shielded(connection.close(), expected=Exception)
 
-    async def _run_autocommit(self, work: Work[T]) -> T:
+    async def _run_autocommit[T](self, work: Work[T]) -> T:
         connection = await self._next_idle()
         try:
             done = await connection.run_sync(work)
@@ -394,13 +392,13 @@ class FileDatabase(Database):
         except Exception as error:
             raise self.translate(error, within=CONNECT_TIMEOUT_SECONDS) from error
 
-    async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
+    async def run[T](self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         return await self.call(lambda file: file.run(work, read_only))
 
-    async def run_apart(self, work: Work[T]) -> T:
+    async def run_apart[T](self, work: Work[T]) -> T:
         return await self.run(work)  # the thread of the file needs no event loop, and takes calls from any
 
-    async def call(self, work: Callable[[SqliteFile], T]) -> T:
+    async def call[T](self, work: Callable[[SqliteFile], T]) -> T:
         if self._thread is None:
             raise sqlite3.InterfaceError("the file is closed")
         return await self._thread.call(work)

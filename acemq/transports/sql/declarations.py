@@ -164,7 +164,7 @@ class SqlTopology:
             try:
                 _, routes, _ = await self._declare(wanted, ApplyMode.CREATE, anew=wanted is self._applied)
                 break
-            except (NotConnected, SchemaMissing):
+            except NotConnected, SchemaMissing:
                 raise
             except AcemqError as error:
                 log.warning(

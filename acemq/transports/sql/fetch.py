@@ -449,7 +449,7 @@ class SqlFetcher:
         try:
             async with asyncio.timeout(UNDO_TIMEOUT_SECONDS):
                 await self._reconnector.run_now(with_idle_limit(work), autocommit=True)
-        except (AcemqError, TimeoutError):
+        except AcemqError, TimeoutError:
             return False
         self.note_requeued({queue_id})
         return True

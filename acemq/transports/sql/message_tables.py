@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
-from typing import TypeVar
 
 from msgspec.structs import replace
 from sqlalchemy import MetaData, Table
@@ -17,8 +16,6 @@ from acemq._drivers.sql.statements import TableNames
 from . import schema
 from .database import Database, database_of
 from .options import DatabaseOptions
-
-T = TypeVar("T")
 
 
 class MessageTables:
@@ -42,7 +39,7 @@ class MessageTables:
         async with self._connected(creates=False):
             pass
 
-    async def read(self, work: Work[T]) -> T:
+    async def read[T](self, work: Work[T]) -> T:
         """Run `work` on a connection with the login and the TLS settings of the transport."""
         async with self._connected(creates=False) as database:
             return await database.run(work, read_only=True)

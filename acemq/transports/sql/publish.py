@@ -10,7 +10,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 import sqlalchemy as sa
@@ -43,8 +43,6 @@ from .notifications import Notification
 from .reconnector import Reconnector
 from .routes import QueueRow, RoutingTable, load_routes, microseconds
 from .wake_ups import WakeUps
-
-T = TypeVar("T")
 
 MAX_STATEMENT_BYTES = 16 * 1024 * 1024
 """Size of the largest statement. A larger message has a statement of its own."""
@@ -207,7 +205,7 @@ def write_messages(
     raise TimeoutError("the topology changes faster than it can be read")
 
 
-Copies = list[tuple[int, QueueRow]]
+type Copies = list[tuple[int, QueueRow]]
 """Pairs of a message's number in its batch and a queue that it goes to."""
 
 
@@ -302,12 +300,12 @@ def _insert_arrays(
     return bool(written == len(copies))
 
 
-def once_if_equal(column: list[T]) -> list[T]:
+def once_if_equal[T](column: list[T]) -> list[T]:
     """Return only the first value if all are equal."""
     return column[:1] if column.count(column[0]) == len(column) else column
 
 
-def empty_if_default(column: list[T], usual: T) -> list[T]:
+def empty_if_default[T](column: list[T], usual: T) -> list[T]:
     """Return an empty list if all values are the default. A driver looks at each number in a list, and that is much of
     its work."""
     return [] if column.count(usual) == len(column) else column

@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._drivers.sql.database import Work, retry_transaction
 from acemq._drivers.sql.dialects import ErrorKind
@@ -19,8 +19,6 @@ from acemq.errors import AcemqError, SecurityError
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
 from .database import Database
-
-T = TypeVar("T")
 
 log = logging.getLogger("acemq.sql")
 
@@ -82,21 +80,21 @@ class Reconnector(BaseReconnector):
         await self.database.close()
         self.phase = Phase.CLOSED
 
-    async def run(self, work: Work[T], *, within: float, autocommit: bool = False, read_only: bool = False) -> T:
+    async def run[T](self, work: Work[T], *, within: float, autocommit: bool = False, read_only: bool = False) -> T:
         """Wait for the connection, run the work, and wait for its result. Raises a `TransportError`."""
         until = self._loop.time() + within
         await self.wait_connected(until)
         return await self.run_now(work, autocommit=autocommit, read_only=read_only)
 
-    async def run_now(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
+    async def run_now[T](self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         """Run the work now. A cancelled caller only stops waiting. After a deadlock or lock timeout it is run again."""
         return await shielded(self.run_background(work, autocommit=autocommit, read_only=read_only))
 
-    async def probe(self, work: Work[T]) -> T:
+    async def probe[T](self, work: Work[T]) -> T:
         """Run a small query on the connection that is reserved for probes."""
         return await self._run_with_retries(work, autocommit=True, read_only=True, room=self._probe_connection)
 
-    def run_background(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> asyncio.Task[T]:
+    def run_background[T](self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> asyncio.Task[T]:
         return self.track(self._run_with_retries(work, autocommit, read_only, self._free_connections))
 
     def report_loss(self, why: str) -> None:
@@ -118,7 +116,9 @@ class Reconnector(BaseReconnector):
             self._record_error(why)
             self._on_change()
 
-    async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
+    async def _run_with_retries[T](
+        self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore
+    ) -> T:
         generation = self.generation
 
         async def run() -> T:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from datetime import timedelta
 from random import randrange
-from typing import TypeVar
 
 import msgspec
 import sqlalchemy as sa
@@ -19,8 +18,6 @@ from acemq.core.transport import AccessDenied, ApplyMode, Capabilities
 from acemq.transports.base.topology import as_created, check_bindings, encode_queue, find_differences, is_private
 
 from .routes import NO_TOPOLOGY, QueueRow, RoutingTable, load_routes
-
-R = TypeVar("R")
 
 LOCK_IDLE_SECONDS = 120
 """How long a frozen process can keep the topology locked. A healthy one may block its loop while it starts."""
@@ -110,7 +107,7 @@ def _add_queue(connection: sa.Connection, statements: Statements, queue: Queue) 
         connection.execute(statements["delete_queue"], {"queue": used})
 
 
-def with_lock_limit(work: Work[R]) -> Work[R]:
+def with_lock_limit[R](work: Work[R]) -> Work[R]:
     """Wrap work that may lock the topology. No other process can declare anything while it keeps that lock."""
     return with_idle_limit(work, LOCK_IDLE_SECONDS)
 

@@ -10,7 +10,7 @@ async def request_shipping(order: Order) -> None:
     message_id = f"ship-{order.id}"  # the same for both tries
     try:
         await app.mq.send("orders", order, message_id=message_id)
-    except (PublishRefusedError, PublishFailedError):
+    except PublishRefusedError, PublishFailedError:
         await asyncio.sleep(1)
         await app.mq.send("orders", order, message_id=message_id)
 

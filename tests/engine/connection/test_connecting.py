@@ -259,7 +259,7 @@ async def test_the_first_host_is_not_always_the_same(rabbitmq: RabbitMQ) -> None
 # Blocked
 
 
-Block = Callable[[str | None], Awaitable[None]]
+type Block = Callable[[str | None], Awaitable[None]]
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from acemq.jobs import JobIdempotency, Jobs
 from acemq.stores.sql import DbIdempotencyStore
 from tests.waiting import until
 
-Load = Callable[[str], ModuleType]
+type Load = Callable[[str], ModuleType]
 
 IMPORTS = """
 import dataclasses, typing

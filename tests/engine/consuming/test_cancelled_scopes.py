@@ -17,7 +17,7 @@ from acemq.patterns.saga import Saga
 from tests.engine.queues import all_back
 from tests.waiting import until
 
-Handle = Callable[[Message[int]], Any]
+type Handle = Callable[[Message[int]], Any]
 
 
 @asynccontextmanager

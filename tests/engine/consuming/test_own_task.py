@@ -19,8 +19,8 @@ from tests.waiting import until
 
 TENANT = ContextVar("tenant", default="of nobody")
 
-Handle = Callable[[int], Awaitable[None]]
-Consuming = Callable[[AceMQ, Handle], AbstractAsyncContextManager[str]]
+type Handle = Callable[[int], Awaitable[None]]
+type Consuming = Callable[[AceMQ, Handle], AbstractAsyncContextManager[str]]
 """It gives the queue whose messages it handles."""
 NEVER_AGAIN = RetryPolicy.none()
 

@@ -75,7 +75,7 @@ def in_store(store: PayloadStore) -> ClaimCheckCodec:
     return ClaimCheckCodec(JsonCodec(), store, threshold=0)
 
 
-Consume = Callable[[AceMQ, str], Opening[Consumer]]
+type Consume = Callable[[AceMQ, str], Opening[Consumer]]
 
 
 def for_a_thread(mq: AceMQ, queue: str) -> Opening[Consumer]:

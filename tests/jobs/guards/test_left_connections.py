@@ -342,7 +342,7 @@ async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, d
         try:
             connection.cursor().execute(statement)
             ends.append("finished")
-        except (pymysql.OperationalError, psycopg2.OperationalError):
+        except pymysql.OperationalError, psycopg2.OperationalError:
             ends.append("interrupted")
 
     async def handler(job: JobContext, connection=Depends(bank.database)):

@@ -339,7 +339,7 @@ class Invoice(Base):
     __tablename__ = "invoices"
     id: Mapped[int] = mapped_column(primary_key=True)
     total: Mapped[Money] = composite(mapped_column("cents"), mapped_column("currency"))
-    lines: Mapped[list["Line"]] = relationship(back_populates="invoice")
+    lines: Mapped[list[Line]] = relationship(back_populates="invoice")
 
 
 class Line(Base):

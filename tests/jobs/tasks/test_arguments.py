@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, Generic, TypedDict, TypeVar
+from typing import Any, TypedDict
 from uuid import UUID
 
 import attrs
@@ -13,8 +13,6 @@ import pytest
 from acemq import JobRefusedError, MemoryJobStore
 from acemq.codec import changes
 from acemq.jobs import Jobs
-
-T = TypeVar("T")
 
 
 @dataclass
@@ -50,7 +48,7 @@ class SignedFile(File):
 
 
 class Tree(pydantic.BaseModel):
-    children: list["Tree"] = []
+    children: list[Tree] = []
     parent: Any = pydantic.Field(None, exclude=True)
 
     def model_post_init(self, _):
@@ -83,7 +81,7 @@ class Change(pydantic.BaseModel):
     what: Created | Deleted
 
 
-class Page(pydantic.BaseModel, Generic[T]):
+class Page[T](pydantic.BaseModel):
     items: list[T]
 
 

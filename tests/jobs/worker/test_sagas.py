@@ -754,7 +754,7 @@ async def test_the_record_of_a_locked_job_waits_and_keeps_no_other_waiting(reque
 # Bad input
 
 
-async def unresolvable(order: Order) -> "Missing": ...  # noqa: F821
+async def unresolvable(order: Order) -> Missing: ...  # noqa: F821
 
 
 async def of_one(order): ...

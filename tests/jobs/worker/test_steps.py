@@ -109,7 +109,7 @@ def makes_lock() -> asyncio.Lock:
     pytest.fail("the step has run")
 
 
-def makes_unknown() -> "Unknown":  # noqa: F821
+def makes_unknown() -> Unknown:  # noqa: F821
     pytest.fail("the step has run")
 
 

@@ -32,8 +32,8 @@ def draw(seed):
     features = random.sample(_FEATURES, random.choice((1, 2, 2, 3, 4)))
     processes = random.choice((1, 2, 2, 3))
     tasks = tuple(_task(random, f"task{number}", features) for number in range(random.choice((1, 1, 2))))
-    troubles = random.sample(("fail", *get_args(Trouble)), random.choice((0, 1, 2, 2, 3)))
-    kinds = random.sample(get_args(EventKind), random.choice((0, 1, 1, 2, 3, 4)))
+    troubles = random.sample(("fail", *get_args(Trouble.__value__)), random.choice((0, 1, 2, 2, 3)))
+    kinds = random.sample(get_args(EventKind.__value__), random.choice((0, 1, 1, 2, 3, 4)))
     if "renames" in features or "rollback" in kinds:
         kinds.append("deploy")
     if "cancel" in kinds or "fatal" in troubles:
@@ -178,7 +178,7 @@ def _with_sagas(scenario, random):
         )
         jobs.append(job)
     kinds = random.choices(
-        (*get_args(EventKind), "cancel", "cancel", "requeue", "stop", "kill"), k=random.randint(0, 4)
+        (*get_args(EventKind.__value__), "cancel", "cancel", "requeue", "stop", "kill"), k=random.randint(0, 4)
     )
     call = random.choice(("record_step", "record_step", "steps", "settle"))
     added = [replace(_event(random, kind, jobs[len(scenario.jobs) :], ()), call=call) for kind in kinds]
@@ -271,7 +271,7 @@ def _schedule(random, task, features):
 def _event(random, kind, jobs, features):
     needs = {"claim": "idempotency", "record_step": "steps", "tick": "schedules"}
     needs |= {"release": "idempotency", "steps": "steps", "results": "dependencies", "signal": "waits"}
-    calls = [call for call in get_args(StoreCall) if call not in needs or needs[call] in features]
+    calls = [call for call in get_args(StoreCall.__value__) if call not in needs or needs[call] in features]
     later = random.choice((0, 5, 20)) if kind in ("requeue", "rollback") else 0
     return Event(
         kind,

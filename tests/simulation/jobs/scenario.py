@@ -7,10 +7,12 @@ from typing import ClassVar, Literal
 
 from tests.simulation.scenario import Brief, without
 
-Trouble = Literal["fail", "fatal", "reject", "excepted", "throttle", "retry_later", "snooze", "hang", "deaf", "crash"]
+type Trouble = Literal[
+    "fail", "fatal", "reject", "excepted", "throttle", "retry_later", "snooze", "hang", "deaf", "crash"
+]
 """A `deaf` handler hangs, and ignores its cancellation. The policy names the error of `excepted` in `except_for`."""
 
-StoreCall = Literal[
+type StoreCall = Literal[
     "insert",
     "fetch",
     "start",
@@ -26,7 +28,7 @@ StoreCall = Literal[
     "signal",
 ]
 
-EventKind = Literal[
+type EventKind = Literal[
     # Of the store
     "store_away",
     "clock_ahead",

@@ -84,7 +84,7 @@ class Process(BareProcess):
             await self.call(self.service.open())
         except ConfigurationError:
             raise
-        except (AcemqError, DBAPIError):  # the broker or the database is away
+        except AcemqError, DBAPIError:  # the broker or the database is away
             await self.stop(0)
         self.is_serving = not self.ended.done()
 

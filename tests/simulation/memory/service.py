@@ -209,7 +209,7 @@ class Service:
             await (self._write(flow, send, sent) if flow.has_outbox else self._publish(flow, send))
         except PublishRefusedError:
             sent.result = "refused"
-        except (acemq.PublishFailedError, acemq.ClosedError, DBAPIError):
+        except acemq.PublishFailedError, acemq.ClosedError, DBAPIError:
             pass
         else:
             sent.result = "refused" if send.is_rolled_back else "confirmed"

@@ -11,7 +11,7 @@ from acemq import CapabilityError
 from acemq.core.topology import Binding, matches
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transports.aws.envelope import read_message, write_message
-from acemq.transports.aws.filters import Filter, filter_for, from_policy, to_policy
+from acemq.transports.aws.filters import filter_for, from_policy, to_policy
 from acemq.transports.aws.matching import may_match
 from acemq.transports.aws.names import name_at_aws
 from acemq.transports.base.leases import DeliveryLease
@@ -42,7 +42,7 @@ def test_names_that_look_alike_stay_different_and_fit(kind, longest):
 
 
 def filter_of(*patterns, kind="topic"):
-    return Filter().union(*(filter_for(Binding("x", "q", pattern), kind) for pattern in patterns))
+    return frozenset().union(*(filter_for(Binding("x", "q", pattern), kind) for pattern in patterns))
 
 
 @pytest.mark.parametrize(

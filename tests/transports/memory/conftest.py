@@ -9,7 +9,7 @@ from acemq.core.clock import MovableClock
 from acemq.transports.memory import MemoryBroker
 from tests.transports.memory.client import SECOND, Client
 
-Connect = Callable[..., Awaitable[Client]]
+type Connect = Callable[..., Awaitable[Client]]
 
 
 @pytest.fixture

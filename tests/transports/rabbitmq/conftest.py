@@ -12,8 +12,8 @@ from acemq.transports.rabbitmq import transport
 from tests.leftovers import nothing_left_behind as nothing_left_behind
 from tests.waiting import LIMIT
 
-OpenTransport = Callable[..., Awaitable[Transport]]
-Declare = Callable[..., Awaitable[str]]
+type OpenTransport = Callable[..., Awaitable[Transport]]
+type Declare = Callable[..., Awaitable[str]]
 
 
 @pytest.fixture

@@ -79,7 +79,7 @@ async def test_acknowledgements_of_what_ends_in_order_go_by_the_handful(
     assert (await mq.depth(queue)).ready == 0
 
 
-Ask = Callable[[AceMQ, str], Awaitable[object]]
+type Ask = Callable[[AceMQ, str], Awaitable[object]]
 LACKING: dict[str, tuple[str, Ask]] = {
     "a priority on a queue without levels": ("priority=5", lambda mq, queue: mq.send(queue, 1, priority=5)),
     "levels of a quorum queue": ("priorities=5", lambda mq, queue: mq.declare(Topology().queue("q", priorities=5))),

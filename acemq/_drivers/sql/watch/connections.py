@@ -11,7 +11,7 @@ import weakref
 from collections.abc import Callable, Set
 from contextlib import suppress
 from math import inf
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq._drivers.sockets import Traffic, borrow_socket, is_unacknowledged, keep_alive, shut_down, traffic_of
 from acemq._drivers.sql.driver_connection import (
@@ -21,8 +21,6 @@ from acemq._drivers.sql.driver_connection import (
     socket_number,
     user_name,
 )
-
-R = TypeVar("R")
 
 _TURNS_OF_WAIT = 5
 """An event loop needs several turns to pass an answer on, and the program may block it in each."""
@@ -100,7 +98,7 @@ class WatchedConnection:
         is_waiting = self.quiet.is_waiting if self.quiet.traffic else self._is_in_call()
         return self.is_doubted and is_waiting
 
-    def call(self, of_driver: Callable[..., R], *arguments: object) -> R:
+    def call[R](self, of_driver: Callable[..., R], *arguments: object) -> R:
         try:
             self.is_in_driver = True
             result = of_driver(*arguments)
@@ -176,5 +174,5 @@ def _identity_of(number: int) -> object:
             return found.st_dev, found.st_ino
         with borrow_socket(number) as borrowed:
             return borrowed.getsockname() or os.fstat(number).st_ino  # A Unix socket has no name.
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None

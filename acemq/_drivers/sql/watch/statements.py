@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Set
 from contextlib import closing
 from contextvars import ContextVar
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 HEARTBEAT_SECONDS = 20
 """A heartbeat is valid for this time."""
@@ -178,4 +178,4 @@ def _take(name: str) -> str:
     return f"IF(IS_FREE_LOCK({name}), GET_LOCK({name}, 0), 0)"
 
 
-WatchStatements: TypeAlias = PostgresStatements | MySqlStatements
+type WatchStatements = PostgresStatements | MySqlStatements

@@ -141,7 +141,7 @@ def _offered_tasks(project: Project) -> list[str]:
 def _call_fields(project: Project, stored: ScheduleRecord) -> dict[str, str]:
     try:
         arguments = msgspec.json.decode(stored.call.payload, type=dict[str, Any])
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         args = kwargs = REDACTED
     else:
         is_of_django = _django_task(project, stored.call.task) is not None

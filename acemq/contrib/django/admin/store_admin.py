@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from datetime import datetime
 from functools import partial, wraps
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from django.conf import settings
 from django.contrib import admin, messages
@@ -38,8 +38,6 @@ from acemq.jobs import Actor, Jobs
 from acemq.jobs.limits import CREATED_BY_LIMIT
 from acemq.ops.base.sources import reason_of
 from acemq.ops.base.wording import counted
-
-T = TypeVar("T")
 
 REFUSALS = (ConfigurationError, EncodeError, JobError)
 """Errors of a request. All others are errors of the store."""
@@ -121,7 +119,7 @@ class StoreAdmin(admin.ModelAdmin):
             raise PermissionDenied
         try:
             record = ask(project, lambda jobs: self.read(jobs, name))
-        except (JobRefusedError, UnknownScheduleError):
+        except JobRefusedError, UnknownScheduleError:
             return None
         return None if record is None else self.row(project, name, record)
 
@@ -203,7 +201,7 @@ class StoreAdmin(admin.ModelAdmin):
                 self.message_user(request, said, messages.SUCCESS if is_done else messages.WARNING)
 
 
-def ask(project: Project, work: Callable[[Jobs], Awaitable[T]]) -> T:
+def ask[T](project: Project, work: Callable[[Jobs], Awaitable[T]]) -> T:
     """Make calls of `Jobs`. After a failure, a transaction of the request can still make the page that reports it."""
     alias = project.store.alias
     try:

@@ -28,8 +28,8 @@ from acemq.engine.consuming.receiving.subscriber import ConsumerState
 
 log = logging.getLogger("acemq")
 
-_Spans = Mapping[Message[Any], Span]
-_Outcomes = Mapping[Message[Any], object]
+type _Spans = Mapping[Message[Any], Span]
+type _Outcomes = Mapping[Message[Any], object]
 
 
 class AtomicBatches:

@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -39,8 +39,6 @@ from acemq.engine.consuming.environment import Environment
 from acemq.engine.consuming.settling.outcomes import OUTCOMES, Case, Decision, give_up, park_in_doubt
 from acemq.engine.telemetry import LEASE_LOST, Diagnostic
 from acemq.errors import IdempotencyConflictError, LeaseLostError, PayloadStoreError
-
-R = TypeVar("R")
 
 _CLOSE_SECONDS = 0.5
 """Seconds that a stop waits for claims to be confirmed or released. The others end with their lease."""
@@ -164,7 +162,7 @@ class IdempotencyGuard:
         claiming = self._tasks.start(claim_in(self._store, key, lease=self._options.lease, fingerprint=fingerprint))
         try:
             return await _result_within(claiming, self._options.lease.total_seconds())
-        except (asyncio.CancelledError, TimeoutError):
+        except asyncio.CancelledError, TimeoutError:
 
             def let_go(made: asyncio.Task[IdempotencyClaim]) -> None:
                 if not made.cancelled() and made.exception() is None and made.result().answer == "claimed":
@@ -325,7 +323,7 @@ class _CallCancelledError(Exception):
     """A store has ended a call with `CancelledError`, as something that it shares with other callers was cancelled."""
 
 
-async def _result_within(asked: asyncio.Task[R], limit: float) -> R:
+async def _result_within[R](asked: asyncio.Task[R], limit: float) -> R:
     """Return the answer of a store. `TimeoutError`: there was none within `limit` seconds, and the call goes on.
 
     A store that hangs may also ignore a cancellation, so this never waits for its end.

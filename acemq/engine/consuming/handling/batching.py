@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overload
+from typing import Any, Protocol, overload
 
 from opentelemetry.trace import Span
 
@@ -14,7 +14,7 @@ from acemq._drivers.sentry import in_own_scope
 from acemq._util.checks import check_range
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer
-from acemq.core.message import CURRENT, IN_BATCH, Message, Takes
+from acemq.core.message import CURRENT, IN_BATCH, HandlerResult, Message, Takes
 from acemq.core.transport import Delivery
 from acemq.engine.consuming.handling.interceptors import ConsumeChain
 from acemq.engine.consuming.handling.processor import MessageProcessor
@@ -23,19 +23,14 @@ from acemq.engine.consuming.receiving.subscriber import ConsumerState
 from acemq.engine.telemetry import end_batch_span, within_span
 from acemq.errors import ClosedError, ConfigurationError
 
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-P = ParamSpec("P")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
-
 BATCH_WAIT = timedelta(milliseconds=200)
 """The default of `within`."""
 
 
-class Batch(Sequence[Message[T_co]], Generic[T_co]):
+class Batch[T](Sequence[Message[T]]):
     """Messages for one call of a handler: at least one, at most `most`, in the order of the queue."""
 
-    def __init__(self, messages: Sequence[Message[T_co]]) -> None:
+    def __init__(self, messages: Sequence[Message[T]]) -> None:
         self._messages = tuple(messages)
         self._outcomes_of: dict[Message[Any], Ack] = {}
         self._over = False
@@ -56,7 +51,7 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
             raise ClosedError(f"message {message.id} already has an outcome; settle each message once")
         self._outcomes_of[message] = outcome
 
-    def end(self, answer: object) -> Iterable[tuple[Message[T_co], object]]:
+    def end(self, answer: object) -> Iterable[tuple[Message[T], object]]:
         """Return the outcome of each message. `answer`: outcome of messages that have none of their own."""
         self._over = True
         if self._has_dependencies and not (answer is None or _accepts(answer)):
@@ -65,10 +60,10 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
         return ((message, self._outcomes_of.get(message, answer)) for message in self._messages)
 
     @overload
-    def __getitem__(self, index: int) -> Message[T_co]: ...
+    def __getitem__(self, index: int) -> Message[T]: ...
     @overload
-    def __getitem__(self, index: slice) -> Sequence[Message[T_co]]: ...
-    def __getitem__(self, index: int | slice) -> Message[T_co] | Sequence[Message[T_co]]:
+    def __getitem__(self, index: slice) -> Sequence[Message[T]]: ...
+    def __getitem__(self, index: int | slice) -> Message[T] | Sequence[Message[T]]:
         return self._messages[index]
 
     def __len__(self) -> int:
@@ -89,21 +84,20 @@ def with_dependencies(given: Any) -> Any:
     return given
 
 
-BatchHandler: TypeAlias = Callable[[Batch[T]], Awaitable[Ack | None] | Ack | None]
+type BatchHandler[T] = Callable[[Batch[T]], Awaitable[Ack | None] | Ack | None]
 """Type alias: a function from `Batch[T]` to `Ack` or `None`, `async` or not. `consume_batches()` calls it."""
 
-_Result: TypeAlias = Awaitable[Ack | None] | Ack | None
-BatchFunction: TypeAlias = BatchHandler[T] | Takes[Batch[T], ..., _Result] | Takes[list[T], ..., _Result]
+type BatchFunction[T] = BatchHandler[T] | Takes[Batch[T], ..., HandlerResult] | Takes[list[T], ..., HandlerResult]
 """Type alias: a `BatchHandler[T]`, or a function that takes a list of payloads, or one of these with dependencies."""
 
 
-class BatchDecorator(Protocol[T]):  # pyright: ignore[reportInvalidTypeVarUse]
+class BatchDecorator[T](Protocol):
     """Registers a handler of batches of `T`, and returns the function itself."""
 
     @overload
-    def __call__(self, handler: Takes[Batch[T], P, A], /) -> Callable[P, A]: ...
+    def __call__[**P, A: HandlerResult](self, handler: Takes[Batch[T], P, A], /) -> Callable[P, A]: ...
     @overload
-    def __call__(self, handler: Takes[list[T], P, A], /) -> Callable[P, A]: ...
+    def __call__[**P, A: HandlerResult](self, handler: Takes[list[T], P, A], /) -> Callable[P, A]: ...
 
 
 class BatchProcessor(Processor):
@@ -296,7 +290,7 @@ async def result_of_batch(
     return answer
 
 
-async def run_hooks(message: Message[Any], span: Span | None, hooks: Coroutine[Any, Any, T]) -> T:
+async def run_hooks[T](message: Message[Any], span: Span | None, hooks: Coroutine[Any, Any, T]) -> T:
     """Run hooks while `message` is the current message, as they run without batches."""
     token = CURRENT.set(message)
     try:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from opentelemetry.trace import Span
 
@@ -29,9 +29,7 @@ from acemq.engine.consuming.handling.interceptors import ConsumeChain, ConsumerI
 from acemq.engine.telemetry import HANDLER_STUCK, Diagnostic, within_span
 from acemq.errors import ClosedError, FatalError
 
-T = TypeVar("T")
-
-FollowUp: TypeAlias = Callable[[Message[Any], Any], Awaitable[Ack | None]]
+type FollowUp = Callable[[Message[Any], Any], Awaitable[Ack | None]]
 """Work of the library on what a handler has returned. It holds the claim, and does not count towards the time limit."""
 
 
@@ -95,12 +93,12 @@ class HandlerRunner:
         self._context.run(CURRENT_CALL.set, self._call)
         self._context.run(CURRENT_CLAIM_FAILURES.set, self.claim_failures)
 
-    def create_task(self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
+    def create_task[T](self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
         """Start a task in a copy of the consumer's context."""
         assert self._context is not None
         return self._loop.create_task(work, name=name, context=self._context.copy())
 
-    def start_task(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def start_task[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Start the task of a message in a copy of the consumer's context. Its first step runs at once."""
         assert self._context is not None
         return start_eagerly(work, self._loop, name=self.task_name, context=self._context.copy())

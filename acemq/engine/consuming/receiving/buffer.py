@@ -17,7 +17,7 @@ from acemq.core.transport import Delivery, GivesBack, Settled, Settlement, Subsc
 
 log = logging.getLogger("acemq")
 
-Settle = Callable[[Sequence[Settlement]], Awaitable[Sequence[Settled]]]
+type Settle = Callable[[Sequence[Settlement]], Awaitable[Sequence[Settled]]]
 
 MAX_PAUSED_BUFFER_TIME = timedelta(seconds=60)
 """Longest time that a pause keeps prefetched deliveries. A longer one would withhold them from other consumers."""

@@ -27,7 +27,7 @@ from acemq.errors import AcemqError
 
 log = logging.getLogger("acemq")
 
-OnLost = Callable[[Sequence[Delivery], LostBy], None]
+type OnLost = Callable[[Sequence[Delivery], LostBy], None]
 
 MAX_CALL_SECONDS = 30.0
 """Time limit of one call. The rest of the lease limits it, too."""

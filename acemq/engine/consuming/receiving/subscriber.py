@@ -32,7 +32,7 @@ from acemq.engine.publishing.public_errors import translate_errors
 from acemq.engine.telemetry import CONNECTION_RECOVERED, CONSUMER_LOST, Diagnostic
 from acemq.errors import AcemqError, ClosedError
 
-Subscribe = Callable[[Sink, int, Mapping[str, object]], Awaitable[Subscription]]
+type Subscribe = Callable[[Sink, int, Mapping[str, object]], Awaitable[Subscription]]
 """Subscribes a sink with a prefetch and the options for the transport."""
 
 _ARRIVAL_SECONDS = 1.0

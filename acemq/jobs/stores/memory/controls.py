@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
-from typing import TypeVar, Unpack
+from typing import Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores.cancelled import purge_cancelled
@@ -51,9 +51,6 @@ from acemq.jobs.values import (
     queue_rate_key,
 )
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 
 class Controls:
@@ -280,7 +277,7 @@ class Controls:
         data = self._data
         now = self._data.now()
 
-        def delete(rows: dict[K, V], kept: timedelta | None, ended: Callable[[K, V], datetime | None]) -> int:
+        def delete[K, V](rows: dict[K, V], kept: timedelta | None, ended: Callable[[K, V], datetime | None]) -> int:
             if kept is None:
                 return 0
             expired = (key for key, row in rows.items() if (at := ended(key, row)) is not None and at + kept <= now)

@@ -7,7 +7,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from itertools import islice
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 from zlib import crc32
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ _COMPACT_FROM = 64
 _BUCKET_SHIFT = 22
 """Leaves 1,024 buckets for the positions of groups."""
 
-Turn: TypeAlias = tuple[int, str]
+type Turn = tuple[int, str]
 """Position and name of a group in the round of its queue."""
 
 

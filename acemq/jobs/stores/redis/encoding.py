@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import msgspec
 from msgspec import inspect
 
 from acemq.jobs.stores.rules import storable
-
-T = TypeVar("T")
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 MICROSECOND = timedelta(microseconds=1)
@@ -51,7 +49,7 @@ def for_lua(value: object) -> Any:
             return [for_lua(item) for item in cast("list[object]", value)]
 
 
-def from_lua(kind: type[T], fields: Mapping[str, Any]) -> T:
+def from_lua[T](kind: type[T], fields: Mapping[str, Any]) -> T:
     """Return a struct from a table of the script. Other fields of the table are ignored."""
     converters = _converters(cast("type", kind))
     return kind(**{name: convert(fields[name]) for name, convert in converters.items() if name in fields})

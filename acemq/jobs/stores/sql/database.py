@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -32,8 +32,6 @@ from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.jobs.stores.sql.connecting import check_file
 from acemq.jobs.stores.sql.frozen import OWN_SETTINGS
 from acemq.jobs.stores.sql.tables import MYSQL
-
-R = TypeVar("R")
 
 CALL_SECONDS = 30.0
 """Time limit of one transaction. It ends a wait for a lock, and a wait on a single silent connection."""
@@ -82,11 +80,11 @@ class JobDatabase:
         """Let the calls take turns. This closes idle connections, so the pool must not be the program's."""
         self._gate = PoolGate(partial(keep_one_idle, self.engine))
 
-    async def run(self, work: Work[R], *, read_only: bool = False) -> R:
+    async def run[R](self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
         return await self.to_end(self._run(work, read_only))
 
-    async def run_apart(self, work: Work[R]) -> R:
+    async def run_apart[R](self, work: Work[R]) -> R:
         """Run `work` in a transaction on a new connection, in any event loop."""
         apart = JobDatabase(with_own_pool(self.engine), self._durability, is_own=self._is_own)
         try:
@@ -95,11 +93,11 @@ class JobDatabase:
             await apart.close()
             await drop_idle(apart.engine)
 
-    async def in_turn(self, call: Callable[[], Awaitable[R]]) -> R:
+    async def in_turn[R](self, call: Callable[[], Awaitable[R]]) -> R:
         """Run a call that takes a connection from the pool."""
         return await (call() if self._gate is None else self._gate.run(partial(self._with_any_connection, call)))
 
-    async def _with_any_connection(self, call: Callable[[], Awaitable[R]]) -> R:
+    async def _with_any_connection[R](self, call: Callable[[], Awaitable[R]]) -> R:
         """While the server refuses new connections, the kept ones must serve the heartbeats, too."""
         try:
             return await call()
@@ -109,7 +107,7 @@ class JobDatabase:
                 raise
         return await call()
 
-    async def to_end(self, call: Coroutine[Any, Any, R]) -> R:
+    async def to_end[R](self, call: Coroutine[Any, Any, R]) -> R:
         """Run the call in a task of its own, which a cancelled caller leaves to end."""
         task = self._tasks.start(call)
         await asyncio.wait((task,))
@@ -130,7 +128,7 @@ class JobDatabase:
             for engine in {self.engine, self._given}:
                 await drop_idle(engine)
 
-    async def run_without_limit(self, work: Work[R]) -> R:
+    async def run_without_limit[R](self, work: Work[R]) -> R:
         """Run work that may take minutes. On a server, it begins its own transactions."""
         if self._of_test is not None or self.writer is not None:
             return await self.run(work)
@@ -154,7 +152,7 @@ class JobDatabase:
             _, left = await asyncio.wait(left, timeout=_ABORT_SECONDS)
         return not late
 
-    async def _run(self, work: Work[R], read_only: bool) -> R:
+    async def _run[R](self, work: Work[R], read_only: bool) -> R:
         if self._of_test is not None:
             with writable(self._of_test):
                 return work(borrow(self._of_test))

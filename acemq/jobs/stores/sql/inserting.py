@@ -8,7 +8,7 @@ from contextlib import nullcontext
 from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -21,7 +21,7 @@ from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.values import Inserted, NewJob, Until
 
-_Key: TypeAlias = tuple[str, str]
+type _Key = tuple[str, str]
 """A task, and one of its dedupe keys."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from acemq.jobs.stores.rules import check_page, details_of
 from acemq.jobs.stores.sql import (
@@ -52,20 +52,15 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 
-R = TypeVar("R")
-
 
 class StepRunner(Protocol):
     @property
     def dialect(self) -> str: ...
-    async def run(self, work: Callable[[JobTransaction], R]) -> R: ...
-    async def read(self, work: Callable[[JobTransaction], R]) -> R: ...
+    async def run[R](self, work: Callable[[JobTransaction], R]) -> R: ...
+    async def read[R](self, work: Callable[[JobTransaction], R]) -> R: ...
 
 
-AnyRunner = TypeVar("AnyRunner", bound=StepRunner)
-
-
-class SqlOperatorCalls(Generic[AnyRunner]):
+class SqlOperatorCalls[AnyRunner: StepRunner]:
     """They need only a transaction, so they also run on the connection of a web request."""
 
     _runner: AnyRunner

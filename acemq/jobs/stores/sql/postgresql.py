@@ -262,7 +262,7 @@ class FastSteps:
             value = (accepted.entry, signal.value.payload, signal.value.content_type)
             receipt = (accepted.receipt_entry, accepted.receipt.payload, accepted.receipt.content_type)
             woken = await self._inserting.fetch(self._wake, now, signal.job_id, *value, self._channel, *receipt)
-        except (JobRefusedError, NotWaitingError):  # the general step may know a better reason
+        except JobRefusedError, NotWaitingError:  # the general step may know a better reason
             return None
         except Exception as error:
             if error_code(error) != _LOCK_TIMEOUT:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 
@@ -53,9 +53,9 @@ _FAR_FUTURE = datetime(9999, 1, 1, tzinfo=UTC)
 MICROSECOND = timedelta(microseconds=1)
 STATES = {PENDING: JobState.PENDING, FETCHED: JobState.FETCHED, RUNNING: JobState.RUNNING}
 
-Values: TypeAlias = dict[str, Any]
+type Values = dict[str, Any]
 """The values of a row that is written, by column."""
-Row: TypeAlias = Mapping[str, Any]
+type Row = Mapping[str, Any]
 """A row that was read, by column."""
 
 

@@ -6,7 +6,6 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import TypeVar
 from weakref import WeakSet
 
 import sqlalchemy as sa
@@ -37,7 +36,6 @@ from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.turns import Turns
 
-R = TypeVar("R")
 _TRIES_AT_OPENING = 3
 """Only groups need the upgrade, so a start does not wait long for it."""
 
@@ -131,17 +129,17 @@ class Runner:
 
     # Steps
 
-    async def run(self, work: Callable[[JobTransaction], R]) -> R:
+    async def run[R](self, work: Callable[[JobTransaction], R]) -> R:
         """Run `work` in a transaction."""
         await self._ensure_open()
         return await self._transact(work)
 
-    async def read(self, work: Callable[[JobTransaction], R]) -> R:
+    async def read[R](self, work: Callable[[JobTransaction], R]) -> R:
         """Run `work`, which changes and locks nothing."""
         await self._ensure_open()
         return await self._transact(work, read_only=True)
 
-    def run_apart(self, work: Callable[[JobTransaction], R]) -> R:
+    def run_apart[R](self, work: Callable[[JobTransaction], R]) -> R:
         """Run `work` once on a new connection, in a thread without an event loop."""
         self._check_not_closed()
         try:
@@ -154,7 +152,7 @@ class Runner:
         self._check_not_closed()
         return await self.notifications.wait(queues, timeout, since)
 
-    async def run_fast(self, step: Callable[[int | None], Awaitable[R]]) -> R:
+    async def run_fast[R](self, step: Callable[[int | None], Awaitable[R]]) -> R:
         """Run a step of `fast`. It gets the time, if that is not the database's."""
         await self._ensure_open()
         return await self._retry(lambda: step(self.given_now()))
@@ -167,13 +165,13 @@ class Runner:
         if self._is_closed:
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
 
-    async def _transact(self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
+    async def _transact[R](self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
         result, tx = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
         self.notifications.changes.notify(tx.wakes)
         self._deaths.announce(tx.deaths)
         return result
 
-    def _work(
+    def _work[R](
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
     ) -> tuple[R, JobTransaction]:
         is_opening = not (self._is_open or is_callers)
@@ -187,7 +185,7 @@ class Runner:
         self.notifications.send(tx)
         return result, tx
 
-    async def _retry(self, step: Callable[[], Awaitable[R]]) -> R:
+    async def _retry[R](self, step: Callable[[], Awaitable[R]]) -> R:
         """Run a step, and again if the database has undone it for the sake of another. Raises errors of the port."""
 
         def attempt() -> Awaitable[R]:
@@ -212,7 +210,7 @@ class Runner:
 
     # Steps in the caller's transaction
 
-    async def join(self, within: AsyncTransaction, work: Callable[[JobTransaction], R]) -> R:
+    async def join[R](self, within: AsyncTransaction, work: Callable[[JobTransaction], R]) -> R:
         join = partial(self._callers.join, within, partial(self._work_for_caller, work))
         with passing_driver_errors(self.dialect):
             try:
@@ -222,7 +220,7 @@ class Runner:
                     raise
             return await join()
 
-    def join_sync(self, within: SyncTransaction, work: Callable[[JobTransaction], R]) -> R:
+    def join_sync[R](self, within: SyncTransaction, work: Callable[[JobTransaction], R]) -> R:
         with passing_driver_errors(self.dialect):
             return self._callers.join_sync(within, partial(self._work_for_caller, work))
 
@@ -238,7 +236,7 @@ class Runner:
             return False
         return True
 
-    def _work_for_caller(
+    def _work_for_caller[R](
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, committer: Committer
     ) -> R:
         self._caller_check.prepare(connection)

@@ -7,7 +7,6 @@ from collections.abc import Callable, Sequence
 from copy import deepcopy
 from datetime import timedelta
 from functools import partial
-from typing import TypeVar
 
 import sqlalchemy as sa
 from msgspec.structs import replace
@@ -93,8 +92,6 @@ from acemq.jobs.values import (
     Watched,
 )
 from acemq.stores.sql.source import EngineSource
-
-R = TypeVar("R")
 
 
 class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
@@ -188,7 +185,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._notifications = self._runner.notifications
         self._insert_for_caller = partial(insert_for_caller, channel=self._notifications.channel)
 
-    def _shared_read(self, read: Callable[[JobTransaction, Sequence[str]], list[R]]) -> SharedCalls[str, R]:
+    def _shared_read[R](self, read: Callable[[JobTransaction, Sequence[str]], list[R]]) -> SharedCalls[str, R]:
         """Callers that wait for many jobs must not take a connection for each, as the worker needs them too."""
         return SharedCalls(lambda ids: self._runner.read(lambda tx: read(tx, ids)), reading.MAX_SHARED_READS)
 

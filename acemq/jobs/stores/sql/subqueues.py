@@ -9,7 +9,6 @@ the negative time as its `nonce`. Fetches still read a marked row, but an enqueu
 from __future__ import annotations
 
 from operator import itemgetter
-from typing import TypeAlias
 
 import sqlalchemy as sa
 
@@ -21,7 +20,7 @@ REPAIR_INTERVAL = 60 * MINUTE
 MARKED_ROW_KEPT = 24 * 60 * MINUTE
 
 _KEY = ("queue", "task", "node", "rank_key")
-_Key: TypeAlias = tuple[str, str, str, int]
+type _Key = tuple[str, str, str, int]
 _key_of = itemgetter(*_KEY)
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
@@ -19,7 +19,7 @@ from acemq.jobs.stores.sql.rows import DELAY_VIEWS, DELAYED
 from acemq.jobs.values import Place
 
 MYSQL = ("mysql", "mariadb")
-Column: TypeAlias = sa.Column[Any]
+type Column = sa.Column[Any]
 
 
 class KeyText(sa.TypeDecorator[str]):

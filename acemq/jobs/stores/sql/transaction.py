@@ -6,7 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
-from typing import Any, Literal, TypeAlias, TypeVar, cast
+from typing import Any, Literal, cast
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql, postgresql, sqlite
@@ -18,8 +18,7 @@ from acemq.jobs.stores.sql.mysql_batches import change_rows
 from acemq.jobs.stores.sql.rows import Row, Values, to_text
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
-T = TypeVar("T")
-Followup: TypeAlias = Literal["lock", "parent", "dependant", "signal", "cancel"]
+type Followup = Literal["lock", "parent", "dependant", "signal", "cancel"]
 """The subject of a follow-up: a lock, the waits for a job, the waits of a job, or a signal or cancel for it."""
 
 ROWS_PER_STATEMENT = 999
@@ -205,7 +204,7 @@ def clock_of(tables: JobTables) -> sa.Label[int]:
     return sa.literal_column(find_dialect(tables.dialect).statement_now, sa.BigInteger).label("clock")
 
 
-def chunks(items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[list[T]]:
+def chunks[T](items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[list[T]]:
     left = iter(items)
     while chunk := list(islice(left, most)):
         yield chunk

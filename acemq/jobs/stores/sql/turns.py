@@ -30,7 +30,6 @@ from functools import lru_cache
 from heapq import merge
 from itertools import chain, count, groupby
 from operator import itemgetter
-from typing import TypeAlias
 
 import sqlalchemy as sa
 
@@ -47,9 +46,9 @@ _PAUSE_PER_SWEEP = 100
 _MIN_REACH = 100
 _MIN_PAGE = 8
 
-_Check: TypeAlias = Callable[[Row], bool]
+type _Check = Callable[[Row], bool]
 """Whether the limits allow one more job like this one."""
-Lane: TypeAlias = tuple[str, int, str | frozenset[str]]
+type Lane = tuple[str, int, str | frozenset[str]]
 """The owner of a cursor: a queue and `rank_key`, with one task that has a limit, or with all tasks of a worker."""
 by_age = itemgetter("due_at", "created_at", "id")
 

@@ -10,7 +10,6 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import Context, copy_context
-from typing import TypeAlias
 
 import msgspec
 
@@ -32,7 +31,7 @@ class NotStartedError(Exception):
     """The system has no process, file or thread left. That is no failure of a job."""
 
 
-_Outcome: TypeAlias = Reply | ChildDiedError | NotStartedError
+type _Outcome = Reply | ChildDiedError | NotStartedError
 
 
 class _Request(msgspec.Struct, frozen=True):

@@ -6,7 +6,7 @@ import pickle
 import threading
 from contextlib import suppress
 from datetime import datetime
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import msgspec
 
@@ -87,7 +87,7 @@ class SentryFacts(msgspec.Struct, frozen=True):
     user_and_tags: dict[str, Any]
 
 
-Message: TypeAlias = Setup | Load | CallHook | RunTask | Reply | Question | LogLine | SentryFacts | Progress
+type Message = Setup | Load | CallHook | RunTask | Reply | Question | LogLine | SentryFacts | Progress
 
 
 class Channel:

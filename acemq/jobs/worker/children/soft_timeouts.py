@@ -11,11 +11,8 @@ import sys
 from collections.abc import Callable
 from traceback import walk_stack
 from types import FrameType
-from typing import TypeVar
 
 from acemq.errors import SoftTimeoutError
-
-R = TypeVar("R")
 
 _SIGNAL: int | None = getattr(signal, "SIGVTALRM", None)
 """Programs have their own uses for SIGALRM and SIGUSR1. Windows has none of the three."""
@@ -44,7 +41,7 @@ def listen_for_interrupt() -> None:
         signal.signal(_SIGNAL, _interrupted)
 
 
-def call_interruptibly(function: Callable[..., R], /, *args: object, **kwargs: object) -> R:
+def call_interruptibly[R](function: Callable[..., R], /, *args: object, **kwargs: object) -> R:
     """Call the function of a task. The frame of this call marks where `SoftTimeoutError` may be raised."""
     return function(*args, **kwargs)
 

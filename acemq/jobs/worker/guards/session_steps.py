@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Container, Generator, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from types import coroutine
-from typing import Any, TypeAlias
+from typing import Any
 
 from sqlalchemy import Connection, inspect
 from sqlalchemy.orm import InstanceState, PassiveFlag, Session
@@ -15,7 +15,7 @@ from acemq._drivers.sql.caller_transaction import is_autocommit
 from acemq._drivers.sql.commit_calls import CommitCalls, commit_calls_of, follow_commit
 from acemq._guards import STARTED_WORK, StartedWork, takes_locks
 
-Changes: TypeAlias = dict[InstanceState[Any], list[object]]
+type Changes = dict[InstanceState[Any], list[object]]
 """The objects that await a flush, each with its new values."""
 
 _WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS

@@ -31,7 +31,7 @@ class DependencySnapshot:
     def is_unchanged(self) -> bool:
         if self._before is None or (after := self._read()) is None:
             return False
-        return len(after) == len(self._before) and all(map(is_, after, self._before))
+        return len(after) == len(self._before) and all(map(is_, after, self._before, strict=True))
 
     def _read(self) -> list[object] | None:
         found: list[object] = []
@@ -55,7 +55,7 @@ def _all_parts_of(value: object) -> list[object] | None:
                 continue
             seen.add(id(part))
             parts += (*parts_of(part, MAX_PARTS), ...)  # With this mark, a move to the next list is a change.
-        except (RuntimeError, TypeError):
+        except RuntimeError, TypeError:
             return None
         if len(parts) > MAX_PARTS:
             return None

@@ -21,7 +21,7 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.duplicates import Duplicate
 from acemq.jobs.worker.settling.failures import BUSY_DELAY
 
-ReportUnread = Callable[[Sequence[str]], None]
+type ReportUnread = Callable[[Sequence[str]], None]
 """Reports the signals of a duplicate that its original has not taken."""
 
 

@@ -14,7 +14,7 @@ from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from acemq._drivers.sentry import SentryScope, enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
@@ -67,7 +67,7 @@ if TYPE_CHECKING:
 
     from acemq.jobs.worker.handling.other_builds import LeftJobs
 
-OnEnd: TypeAlias = Callable[["JobRun", object], None]
+type OnEnd = Callable[[JobRun, object], None]
 """Takes a run that has ended, and the value or error of its handler."""
 
 

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
-from typing import TypeAlias
 
 from acemq._guards import PoolCall
 from acemq._util.aio import SingleThreadExecutor
@@ -16,7 +15,7 @@ from acemq._util.aio.threads import call_handler
 
 MAX_ABANDONED_THREADS = 10
 
-_Caller: TypeAlias = "tuple[SingleThreadExecutor, asyncio.Future[object]]"
+type _Caller = tuple[SingleThreadExecutor, asyncio.Future[object]]
 
 
 class HandlerThreads:

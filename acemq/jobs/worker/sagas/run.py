@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import nullcontext
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from msgspec.structs import replace
@@ -56,7 +56,7 @@ SPARE_RUNS = 5
 _FAILED = "failed: "
 _UNKNOWN = "has an unknown outcome: "
 
-_End: TypeAlias = tuple[object] | BaseException | Snooze
+type _End = tuple[object] | BaseException | Snooze
 """How a step or an undo function has ended: with its result, with an error, or in a wait."""
 
 
@@ -439,7 +439,7 @@ class SagaJobRun:
             with within_step(name, function, of_saga=True), span, enqueueing_once:
                 async with time_limit(self._clock, limit, self._journal):
                     result = await self._run.until_suspended(begin_call, function, subject, *results)
-        except (KeyboardInterrupt, GeneratorExit):
+        except KeyboardInterrupt, GeneratorExit:
             raise
         except BaseException as error:
             if self._run.fault is not None and not workflow.turns.is_retrying:

@@ -6,7 +6,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from math import inf
-from typing import Any, TypeAlias
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -30,7 +30,7 @@ from acemq.jobs.worker.settling.reporter import JobReporter
 REPORT_SECONDS = 1.0
 _OF_A_DEPENDENCY = (DeadReason.TRANSIENT, DeadReason.THROTTLED, DeadReason.TIMEOUT)
 
-_Key: TypeAlias = tuple[str, Breaker, int]
+type _Key = tuple[str, Breaker, int]
 """A task, its limits, and the generation of its breaker at the fetch."""
 
 

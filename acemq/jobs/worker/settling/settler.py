@@ -8,7 +8,6 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from itertools import islice
-from typing import TypeVar
 
 import msgspec
 
@@ -20,7 +19,6 @@ from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 
-T = TypeVar("T")
 
 MAX_JOBS_PER_SETTLEMENT = 200
 _REFUSED_SECONDS = 2.0
@@ -84,7 +82,7 @@ class JobSettler:
             for ended, written in zip(batch, results, strict=True)
         ]
 
-    async def _until_response(self, batch: Sequence[Ended], call: Callable[[], Awaitable[T]]) -> T:
+    async def _until_response[T](self, batch: Sequence[Ended], call: Callable[[], Awaitable[T]]) -> T:
         """Repeat one call alone. If connections often break, the calls of a batch never succeed in a row."""
         while True:
             try:

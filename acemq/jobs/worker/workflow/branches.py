@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal
 
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.timer_order import TimerOrder
     from acemq.jobs.worker.workflow.timers import BranchTimer
 
-AnyTask: TypeAlias = asyncio.Task[Any]
+type AnyTask = asyncio.Task[Any]
 
 IS_IN_CALL = ContextVar("acemq_is_in_call", default=False)
 """A task that is started within a step or wait is no branch."""

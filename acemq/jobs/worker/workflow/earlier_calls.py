@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import is_dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 SAME_TIME_SECONDS = 60
 """Due times that are so close count as the same, since a step may compute them from the clock."""
 
-_Fields: TypeAlias = dict[str, list[str]]
+type _Fields = dict[str, list[str]]
 """The values in the arguments of a call, by the path of their field."""
 
 
@@ -236,7 +236,7 @@ def _in_one_order(plain: Any, value: Any) -> object:
     if plain.__class__ is list and value.__class__ in (set, frozenset):
         return sorted(plain, key=repr)
     if plain.__class__ is list and value.__class__ in (list, tuple) and len(value) == len(plain):
-        return list(map(_in_one_order, plain, value))
+        return list(map(_in_one_order, plain, value, strict=True))
     return plain
 
 

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from operator import attrgetter
-from typing import TYPE_CHECKING, NoReturn, TypedDict, TypeVar, Unpack
+from typing import TYPE_CHECKING, NoReturn, TypedDict, Unpack
 
 import msgspec
 
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("acemq")
 
-T = TypeVar("T")
 
 MAX_CALLS_AT_ONCE = 100
 MAX_CHILDREN_IN_STAMP = 100
@@ -252,7 +251,7 @@ class Journal:
 
     # Calls of the store
 
-    async def ask(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
+    async def ask[T](self, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Make a call of the store. A slow one must not make the handler seem to ignore its cancellation."""
         limit = asyncio.timeout(None)
         self._count_time()
@@ -271,11 +270,11 @@ class Journal:
             if (timer := self._calls.pop(limit)) is not None:
                 timer.cancel()
 
-    async def ask_all(self, calls: Iterable[Callable[[JobStore], Awaitable[T]]]) -> list[T]:
+    async def ask_all[T](self, calls: Iterable[Callable[[JobStore], Awaitable[T]]]) -> list[T]:
         """Make calls at the same time, so that the store can send them together."""
         return await side_by_side(self.ask, list(calls), most=MAX_CALLS_AT_ONCE)
 
-    async def _repeat(self, call: Callable[[JobStore], Awaitable[T]]) -> T:
+    async def _repeat[T](self, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step.
 
         That also holds for a refusal that needs a person, such as a missing right or a Redis without free memory.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from acemq.core.retry import RetryPolicy
 from acemq.jobs.formats.notes import Note, name_of_wait
@@ -18,7 +18,7 @@ from acemq.jobs.worker.workflow.branches import AnyTask, Branch
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.timer_order import TimerOrder
 
-_Event: TypeAlias = tuple[Literal["call", "outcome"], str, int]
+type _Event = tuple[Literal["call", "outcome"], str, int]
 
 
 @dataclass(eq=False)

@@ -35,5 +35,5 @@ def _age(written_at: Any) -> timedelta:
     """Return the age; zero if another program has written a value that is not a time."""
     try:
         return max(datetime.now(UTC) - from_millis(int(written_at)), timedelta())
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return timedelta()

@@ -215,7 +215,7 @@ class OutboxOperatorCalls:
         kept = {name: _storable_error(error) for name, error in errors.items()}
         try:
             return await self._execute(statement, **kept, **given)
-        except (DataError, UnicodeEncodeError):
+        except DataError, UnicodeEncodeError:
             escaped = {name: _ascii_error(error) for name, error in kept.items()}
             if escaped == kept:
                 raise

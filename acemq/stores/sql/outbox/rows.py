@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import Row
@@ -15,14 +15,12 @@ from acemq.stores.sql.outbox.statements import DELAYED
 
 _NO_TIME = from_millis(0)
 
-R = TypeVar("R")
-
 
 def read_record(row: Row[Any]) -> tuple[OutboxRecord, list[str]]:
     """Return the record, and an error for each column that cannot be read because another program wrote it."""
     faults: list[str] = []
 
-    def read(column: str, reading: Callable[[Any], R], instead: R) -> R:
+    def read[R](column: str, reading: Callable[[Any], R], instead: R) -> R:
         try:
             return reading(getattr(row, column))
         except (ValueError, TypeError, OverflowError, RecursionError) as error:

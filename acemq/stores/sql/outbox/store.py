@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
@@ -64,8 +64,6 @@ from acemq.stores.sql.store_engine import (
     store_metadata,
 )
 from acemq.stores.sql.tables import outbox_table, slots_table
-
-R = TypeVar("R")
 
 KEEP_PUBLISHED = timedelta(hours=24)
 _FIRST_BACKOFF = timedelta(seconds=1)
@@ -241,7 +239,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
     def _query_on_django(self, database: Any) -> Query:
         return self._with_text(django.DjangoTransaction(database).query, database.vendor)
 
-    def _with_text(
+    def _with_text[R](
         self, run: Callable[[str, dict[str, Any]], R], kind: str
     ) -> Callable[[TextClause, dict[str, Any]], R]:
         """Let a function of another library run the statements of SQLAlchemy."""

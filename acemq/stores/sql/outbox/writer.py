@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 from weakref import WeakSet
 
 from sqlalchemy import RootTransaction, TextClause
@@ -19,9 +19,9 @@ from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
 from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
 
-Execute: TypeAlias = Callable[[TextClause, dict[str, Any]], int | None]
+type Execute = Callable[[TextClause, dict[str, Any]], int | None]
 """Runs a statement. Returns the number of rows that it has changed or found, or `None` if MySQL has refused an id."""
-Query: TypeAlias = Callable[[TextClause, dict[str, Any]], Sequence[Sequence[Any]]]
+type Query = Callable[[TextClause, dict[str, Any]], Sequence[Sequence[Any]]]
 """Runs a query in the same transaction, and returns its rows."""
 
 MAX_RECORDS_PER_INSERT = 500

@@ -6,7 +6,7 @@ import asyncio
 import itertools
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from acemq.core.clock import MovableClock
 from acemq.jobs.stores import JobStore
@@ -36,8 +36,6 @@ from acemq.jobs.values import (
     WorkerRecord,
 )
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
-
-R = TypeVar("R")
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 SECOND = timedelta(seconds=1)
@@ -103,7 +101,7 @@ class Bench:
         for store in self.stores:
             await store.close()
 
-    async def at_once(self, number: int, call: Callable[[JobStore, int], Awaitable[R]]) -> list[R]:
+    async def at_once[R](self, number: int, call: Callable[[JobStore, int], Awaitable[R]]) -> list[R]:
         """Call so many times at the same moment, over four handles if the store can be shared."""
         handles = self._handles
         while len(handles) < (4 if self.store.capabilities.shared else 1):

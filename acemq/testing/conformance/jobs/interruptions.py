@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TypeVar
 
 from acemq._util.inspection import implements
 from acemq.errors import StoreUnavailableError
@@ -18,10 +17,8 @@ from acemq.testing.conformance.jobs.runner import job_scenario
 from acemq.testing.conformance.tcp_faults import TcpFaults
 from acemq.testing.conformance.timing import time_factor
 
-R = TypeVar("R")
 
-
-async def _through_cut(faults: TcpFaults, seconds: float, call: Callable[[], Awaitable[R]]) -> R:
+async def _through_cut[R](faults: TcpFaults, seconds: float, call: Callable[[], Awaitable[R]]) -> R:
     """Cut all connections so long after the call has begun, and repeat the call until it returns."""
 
     async def repeat() -> R:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 
@@ -22,7 +22,7 @@ from acemq.testing.conformance.runner import (
 from acemq.testing.conformance.scenario import Scenario, Test, as_test
 from acemq.testing.conformance.timing import time_factor
 
-JobBody: TypeAlias = "Callable[[Any, Bench], Coroutine[Any, Any, None]]"
+type JobBody = Callable[[Any, Bench], Coroutine[Any, Any, None]]
 
 
 def job_scenario(id: str, title: str, *needs: str) -> Callable[[JobBody], Test]:

@@ -41,7 +41,7 @@ def test_usual_properties_are_read_like_others(message_id):
     def read(raw):
         try:
             return frames.read_properties(raw)
-        except (IndexError, StructError):
+        except IndexError, StructError:
             return None
 
     raw_id = message_id.encode()

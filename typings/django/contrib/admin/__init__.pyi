@@ -1,6 +1,6 @@
 from collections.abc import Callable, Iterable, Sequence
 from enum import Enum
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db.models import Model
 from django.forms import Form
@@ -8,8 +8,6 @@ from django.http import HttpRequest, HttpResponse
 from django.urls import URLPattern
 
 from .views.main import ChangeList
-
-_F = TypeVar("_F", bound=Callable[..., object])
 
 class ShowFacets(Enum):
     NEVER = "NEVER"
@@ -52,5 +50,7 @@ class SimpleListFilter:
 
 site: AdminSite
 
-def action(*, description: str) -> Callable[[_F], _F]: ...
-def display(*, description: str | None = None, boolean: bool | None = None) -> Callable[[_F], _F]: ...
+def action[F: Callable[..., object]](*, description: str) -> Callable[[F], F]: ...
+def display[F: Callable[..., object]](
+    *, description: str | None = None, boolean: bool | None = None
+) -> Callable[[F], F]: ...

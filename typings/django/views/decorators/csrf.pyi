@@ -1,5 +1,1 @@
-from typing import TypeVar
-
-_View = TypeVar("_View")
-
-def csrf_exempt(view_func: _View) -> _View: ...
+def csrf_exempt[View](view_func: View) -> View: ...
