@@ -4,8 +4,6 @@ pytest imports it in every project that has acemq installed. So it lies beside t
 a suite is collected: `import acemq` alone takes longer than collecting a small project.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Generator

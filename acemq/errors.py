@@ -67,16 +67,13 @@ JobStoppedError (BaseException)         the job is to stop: raised in it     .re
 A transport raises `TransportError`s (`acemq.transport`), which the library translates into these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
 from signal import Signals
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
-if TYPE_CHECKING:
-    from acemq.core.topology import Plan
+lazy from acemq.core.topology import Plan
 
 __all__ = [
     "AcemqError",

@@ -1,7 +1,5 @@
 """`python -m benches [suite …]`: runs suites, prints their results and writes them to files."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sqlite3

@@ -4,8 +4,6 @@ Each row goes through the same inserts, updates and deletes as a message does. A
 so that no running consumer sees it. The times are those of a thousand messages a second, up to now.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 from typing import NamedTuple

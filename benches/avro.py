@@ -1,7 +1,5 @@
 """Measures the Avro codec against fastavro called by hand, with the same frame and the same payload class."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Measures the processor time of acemq on a stub of SQS, beside aiobotocore with batches and with single calls."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

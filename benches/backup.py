@@ -4,8 +4,6 @@
 for the messages between the beginning of the backup and a measurement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache, partial

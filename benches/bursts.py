@@ -3,8 +3,6 @@
 The speed of a shared machine changes within seconds. Candidates that take turns this often meet the same changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import select
 import signal

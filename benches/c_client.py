@@ -1,7 +1,5 @@
 """Builds the client in C. Without a compiler or the headers of librabbitmq, it is left out and the results say so."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

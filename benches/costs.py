@@ -1,7 +1,5 @@
 """Measures what each guarantee costs on RabbitMQ, by switching them on one after the other."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ It is compared with procrastinate, with itself on fuller tables, and with the sa
 through the driver alone, on the same rows, with the bodies decoded.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Measures the views of the Deck beside many ended jobs, and what five open browsers cost a worker."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

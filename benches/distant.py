@@ -4,8 +4,6 @@ It runs beside what users would choose instead. `clients/ledger.py` is the appli
 doubled and reordered orders.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Generator, Sequence

@@ -1,7 +1,5 @@
 """What a team that leaves Celery compares: Django tasks beside django-tasks-db and Celery, and child processes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from importlib.util import find_spec

@@ -3,8 +3,6 @@
 Each row has round trips beside its time. A second client counts them once, because counting slows a client down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache, partial

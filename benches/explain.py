@@ -1,7 +1,5 @@
 """Measures `acemq explain` beside a million outbox records and as many claims."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

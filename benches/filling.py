@@ -1,7 +1,5 @@
 """Prepares the queue of a run, fills it in the wire format of the candidate, and checks its depth afterwards."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Coroutine

@@ -3,8 +3,6 @@
 The timers of asyncio are rounded up to a millisecond on Linux, so `tests.proxy` cannot make a delay this short.
 """
 
-from __future__ import annotations
-
 import select
 import selectors
 import socket

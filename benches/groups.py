@@ -1,7 +1,5 @@
 """Jobs whose groups take turns, beside jobs without groups, on PostgreSQL and Redis."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

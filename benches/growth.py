@@ -4,8 +4,6 @@ All figures are counts, so one round is enough. The services of a server restart
 `Traffic` of its own, and are then watched in the same period. The four servers are measured at the same time.
 """
 
-from __future__ import annotations
-
 import resource
 import selectors
 import subprocess

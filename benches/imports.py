@@ -1,7 +1,5 @@
 """Measures how long `import acemq` takes, compared with the two libraries that it needs."""
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

@@ -1,7 +1,5 @@
 """Durable jobs: acemq beside pgqueuer, procrastinate and DBOS on one PostgreSQL, and beside itself on SQLite."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from importlib.util import find_spec

@@ -1,7 +1,5 @@
 """Measures acemq on one node of Kafka, beside bare aiokafka and FastStream."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from secrets import token_hex

@@ -1,7 +1,5 @@
 """Measures acemq on the memory transport, compared with a bare `asyncio.Queue` and with itself on a fuller queue."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

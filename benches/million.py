@@ -1,7 +1,5 @@
 """Measures how much the memory of a process grows while it publishes and handles a million messages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

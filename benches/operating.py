@@ -1,7 +1,5 @@
 """Measures the reads of an operator beside many ended jobs, and beside a tenth of them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The payload of the benchmarks: an order that is 256 bytes of JSON by default, and encoded anew for each message."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

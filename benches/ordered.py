@@ -1,7 +1,5 @@
 """Measures an ordered queue of 8 partitions on RabbitMQ, compared with the same quorum queues used without an order."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Measures calls on one queue or outbox record while the table has a thousand or a million rows of others."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Measures the outbox and the unit of work on PostgreSQL and SQLite, compared with the bare operations they use."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Renders the results as Markdown for the documentation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 

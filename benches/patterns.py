@@ -1,7 +1,5 @@
 """Measures the patterns, each compared with the bare operations that it uses, such as a publish or an `await`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

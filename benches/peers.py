@@ -1,7 +1,5 @@
 """Measures the other Python libraries for RabbitMQ, for the documentation."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -4,8 +4,6 @@ acemq runs with everything that it does by default: envelope, mandatory publishe
 counters. The client in C sends the same headers, and mandatory as well.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

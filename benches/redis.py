@@ -1,7 +1,5 @@
 """Measures acemq on Redis: beside FastStream and arq, beside redis-py with the same scripts, and on fuller queues."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Measures this checkout in turns with the last release, because figures of different days cannot be compared."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from functools import cache, partial

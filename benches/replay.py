@@ -1,7 +1,5 @@
 """Measures the replay of dead letters, compared with bare publishes, and the memory that 200,000 of them need."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The results of a suite, which are written to `results/{suite}.json`, and their printed summary."""
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Measures retries: many that are due at the same time, and a few among many messages that do not fail."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

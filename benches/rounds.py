@@ -1,7 +1,5 @@
 """Runs every candidate of every measure once a round, so that a slow minute affects all of them alike."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

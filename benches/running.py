@@ -1,7 +1,5 @@
 """Starts the clients of the benchmarks, and has what they need: their task, meters, and loops that send."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import resource

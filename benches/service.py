@@ -4,8 +4,6 @@ It is compared with the same service written by hand on SQLAlchemy and aio-pika.
 The last measures show the cost of an order: one busy key in the outbox, and jobs with a lock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial

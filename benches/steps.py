@@ -1,7 +1,5 @@
 """A lone workflow of many steps, on PostgreSQL beside DBOS, and on SQLite."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Measures reading a stream of RabbitMQ from its first entry, compared with aio-pika on the same stream."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, partial
 

@@ -1,7 +1,5 @@
 """Targets of the benchmarks, and whether runs meet them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from statistics import median
 

@@ -1,7 +1,5 @@
 """Measures the processor time that metrics and traces add to a message or job, in memory."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

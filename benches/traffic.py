@@ -3,8 +3,6 @@
 Unlike times, these counts do not depend on the machine.
 """
 
-from __future__ import annotations
-
 import selectors
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Jobs that wait for signals, on PostgreSQL and Redis, beside DBOS."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The API on the site: each public name has a page, below the page that lists the names of its subject."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Takes the picture of the Deck's demo that the README shows: `python -m docs.deck_picture`. It needs `chromium`."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -5,8 +5,6 @@ its signature and docstrings, except for the errors, which share one. The search
 of each guide.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The tables about jobs that are made from the code."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from acemq.jobs import DeadReason, JobLimits, Retention, limits

@@ -3,8 +3,6 @@
 A package index shows the README without the files beside it. So the copy in the archives links to the repository.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 The programs of `docs/snippets` become pages of the site. Other files are named by their path.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator

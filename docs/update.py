@@ -11,8 +11,6 @@ A part stands between two marks, which a reader of the page does not see:
 `snippets/shop.py#outbox` shows one section of a file: the lines from the comment `# [outbox]` to the next such comment.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from argparse import ArgumentParser, RawDescriptionHelpFormatter

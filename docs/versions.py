@@ -1,7 +1,5 @@
 """The table of tested versions, from the data by which the tests install and check them."""
 
-from __future__ import annotations
-
 from benches.page import table
 from tests.versions.sets import NEWEST, OLDEST, PREVIOUS, lower_bounds, minor_caps
 

@@ -1,7 +1,5 @@
 """One connection per test, on the memory transport and on RabbitMQ: what the engine promises holds on both."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 
 import pytest

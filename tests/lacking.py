@@ -1,7 +1,5 @@
 """What a machine lacks. This module needs only the standard library, as benchmarks start servers without pytest."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

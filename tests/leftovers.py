@@ -1,7 +1,5 @@
 """A fixture for the folders whose tests lose links and processes: what a test may not leave behind."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

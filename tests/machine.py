@@ -1,7 +1,5 @@
 """Gives the tests the same settings on each machine, and in each shell."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import re

@@ -1,7 +1,5 @@
 """A private PgBouncer, whose transaction mode gives each transaction another server connection."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """What tests ask the system about processes. Where it does not answer, these raise `CannotBeHad`."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import cache

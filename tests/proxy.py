@@ -9,8 +9,6 @@
 Every verb acts at once, on all connections, and none of them waits.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

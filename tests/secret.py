@@ -1,7 +1,5 @@
 """The password of every broker that the tests start, and the watch that it is printed nowhere in a whole run."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from acemq.errors import AcemqError

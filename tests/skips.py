@@ -3,8 +3,6 @@
 With `ACEMQ_REQUIRE_SERVICES=1`, as in CI, such a test fails. `-rs` lists all skipped tests.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Generator

@@ -1,7 +1,5 @@
 """Which tests are in `make test`, and in each part of `make test-full`. `tests/README.md` states the rules."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """The synchronous face: the same engine for scripts, other threads and handlers that are plain functions."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

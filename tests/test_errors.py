@@ -1,7 +1,5 @@
 """The error tree is the one that is drawn at the top of `acemq/errors.py`, and every error keeps its facts."""
 
-from __future__ import annotations
-
 import builtins
 import copy
 import inspect

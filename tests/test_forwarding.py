@@ -1,7 +1,5 @@
 """Stores and codecs behind a wrapper that forwards by `__getattr__`, as for timing them. They keep all their parts."""
 
-from __future__ import annotations
-
 import ast
 import os
 import re

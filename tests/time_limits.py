@@ -4,8 +4,6 @@ It finds a measured time that is compared with an upper bound, and a wait whose 
 `tests/waiting.py`. Both are allowed with the marker `virtual_time`, and under `if is_virtual():`.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -9,8 +9,6 @@ A test with the marker `virtual_time` fails if that happens, and may therefore h
 PYTEST_DONT_REWRITE, as helpers import this module before pytest loads it as a plugin.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os

@@ -1,7 +1,5 @@
 """Waiting for a named condition, and never for a time. `tests/README.md` has the rules."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Back-off for connections that are opened on demand: those of stores, pools and waiting consumers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta

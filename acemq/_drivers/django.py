@@ -4,8 +4,6 @@ Before and after a request, Django closes connections that are broken or too old
 or step. This module imports nothing of Django, and does nothing until the program has set Django up.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

@@ -1,7 +1,5 @@
 """Keeps the open transaction of a Django connection to PostgreSQL from writing, for as long as a step runs."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from typing import Any

@@ -4,8 +4,6 @@ For each read, asyncio would allocate 256 KiB and then shrink them. That leaves 
 busy process grows for hours.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from typing import cast

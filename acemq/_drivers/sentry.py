@@ -4,8 +4,6 @@ Sentry keeps the user, tags and breadcrumbs in one mutable scope, which all copi
 integration for asyncio does not see the tasks of acemq. This module does nothing unless the program imports Sentry.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable, Generator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """Lets the kernel check a connection, and ends one so that nothing more of it reaches the server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import select

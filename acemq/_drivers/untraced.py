@@ -1,7 +1,5 @@
 """Keeps polls and heartbeats out of the traces. With an instrumented driver, each would begin a trace of its own."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Looks into the objects of an application without running their code. A lazy proxy would load its target."""
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections import deque

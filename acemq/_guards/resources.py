@@ -1,7 +1,5 @@
 """Recognises the connections and clients of an application, without importing their libraries."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any, cast

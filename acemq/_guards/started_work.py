@@ -5,8 +5,6 @@ Both go on when the handler ends, and asyncio does not say whose they are. So a 
 Outside of handlers that changes nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import sys

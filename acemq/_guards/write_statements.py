@@ -1,7 +1,5 @@
 """Tells from the text of an application's statement whether it writes or locks."""
 
-from __future__ import annotations
-
 import re
 
 _WRITE = re.compile(r"(?:^|[\n();/])[ \t]*(?:INSERT|UPDATE|DELETE|MERGE|REPLACE INTO|CALL)\s", re.IGNORECASE)

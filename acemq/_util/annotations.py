@@ -1,7 +1,5 @@
 """Resolves the annotations of a function one by one, also where they name a class that its module lacks."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import sys

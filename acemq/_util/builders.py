@@ -5,12 +5,11 @@ The check reads the caller's next instruction. A finalizer could not tell such a
 keeps and then does not need, and it would report the mistake only after the work has begun.
 """
 
-from __future__ import annotations
-
 import dis
 import functools
 import re
 import sys
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Collection
 from itertools import takewhile
 from types import CoroutineType, FrameType, FunctionType, MethodType
@@ -37,7 +36,7 @@ def builder[C: type](*, results: Collection[str] = (), limits: Collection[str] =
     def decorate(kind: C) -> C:
         for name, method in list(vars(kind).items()):
             if isinstance(method, FunctionType) and not name.startswith("_"):
-                returned = re.match(r"\w*", str(method.__annotations__.get("return")))
+                returned = re.match(r"\w*", get_annotations(method, format=Format.STRING).get("return", ""))
                 if returned and returned[0] in (kind.__name__, *results):
                     problem = (
                         f"{method.__qualname__}() returns a changed copy, which this statement drops, so it has no "

@@ -1,14 +1,13 @@
 """Checks of arguments: the range of a number, the kind of a value, and the names of keyword options."""
 
-from __future__ import annotations
-
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from difflib import get_close_matches
 from functools import cache, wraps
 from typing import Any, cast
 
 from acemq._util.builders import CheckedCoroutineMethod
-from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq._util.inspection import check_plain_function, is_async, parameter_names
 from acemq.errors import ConfigurationError
 
 
@@ -65,7 +64,7 @@ def checks_option_names[F: Callable[..., Any]](advice: Mapping[str, str]) -> Cal
     """Decorate a method that spells out its keywords, so that `check_option_names` refuses any other."""
 
     def decorate(method: F) -> F:
-        known = frozenset(signature_of(method).parameters) - {"self"}
+        known = frozenset(parameter_names(method)) - {"self"}
         call = method.__qualname__.removesuffix(".__init__").rpartition(".")[2]
 
         @wraps(method)
@@ -120,7 +119,7 @@ _OBJECTS = {
 @cache
 def _numbers(options: Any) -> Mapping[str, type]:
     # Compared as text: some annotations name classes that are imported for type checkers only.
-    written = {name: getattr(hint, "__forward_arg__", "") for name, hint in options.__annotations__.items()}
+    written = get_annotations(options, format=Format.STRING)
     return {name: _BY_TEXT[text] for name, text in written.items() if text in _BY_TEXT}
 
 

@@ -1,7 +1,5 @@
 """Lets a SQL store get its engine at its first use, so that a program can declare its handlers without settings."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING

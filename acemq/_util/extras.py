@@ -2,6 +2,7 @@
 
 import re
 from importlib.util import find_spec
+lazy from importlib import metadata
 
 OLDEST_VERSIONS = {
     "redis": {"redis": "5.0.1", "hiredis": "3.2"},
@@ -19,8 +20,6 @@ def is_older(version: str, than: str) -> bool:
 
 
 def _has_package(package: str, oldest: str) -> bool:
-    from importlib import metadata  # It would make `import acemq` noticeably slower.
-
     try:
         installed = metadata.distribution(package)
         found = find_spec(package)

@@ -1,7 +1,5 @@
 """Errors for a method that a user has guessed from a similar object. They name the call that does the work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import NoReturn
 

@@ -1,12 +1,10 @@
 """Reads signatures, annotations and methods of the user's code, with the same result on every version of Python."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import sys
 import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
 from typing import TYPE_CHECKING, Any
 
@@ -44,6 +42,11 @@ def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> in
         if not callable(call):
             raise
         return _ANY_ARGUMENTS  # Early releases of Python 3.11 cannot read the signature of an `AsyncMock`.
+
+
+def parameter_names(function: Callable[..., Any]) -> Collection[str]:
+    """Return the names of its parameters, without loading the lazy imports that its annotations name."""
+    return inspect.signature(function, annotation_format=Format.STRING).parameters  # noqa: TID251
 
 
 def annotation_texts(kind: Any) -> Mapping[str, str]:

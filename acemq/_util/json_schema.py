@@ -3,8 +3,6 @@
 It checks kinds, required fields, choices, bounds and common formats. The type's own decoder checks the rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from decimal import Decimal

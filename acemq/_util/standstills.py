@@ -1,7 +1,5 @@
 """Lets the health of a job worker ask the database watches of its process, without an import of their drivers."""
 
-from __future__ import annotations
-
 import weakref
 from typing import Protocol
 

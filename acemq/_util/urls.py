@@ -3,8 +3,6 @@
 Variables of the environment are read here, too, as a .env file can spoil them in the same way.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from urllib.parse import parse_qsl

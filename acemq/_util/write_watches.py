@@ -1,7 +1,5 @@
 """Tells those who watch a driver's connection that acemq writes on it. Django's cursors do not see such a write."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 

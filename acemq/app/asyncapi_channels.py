@@ -1,7 +1,5 @@
 """The channels of an AsyncAPI document: the queues and exchanges of RabbitMQ, or the topics of Kafka."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Applies the topologies of `App.declare` at a start."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """The checks of `once(failures_to=…)`. They run at the start, when the handlers and outboxes of the `App` are known."""
 
-from __future__ import annotations
-
 import logging
 from contextlib import suppress
 

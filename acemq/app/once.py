@@ -1,7 +1,5 @@
 """`App.once`: finds the transactions and the outbox for its arguments, and decorates the function."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -25,6 +23,7 @@ from acemq.patterns.once.refusals import keeps_refusals
 from acemq.patterns.once.work import WorkSource
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+lazy from acemq.patterns.once.django_work import DjangoWorkSource
 
 
 def decorate(
@@ -91,8 +90,6 @@ def work_source(
             raise ConfigurationError("failures_to= needs an inbox that stores refusals; pass a DbIdempotencyStore")
     named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
     if (alias := _django_alias(program, inbox, session)) is not None:
-        from acemq.patterns.once.django_work import DjangoWorkSource  # Django is optional.
-
         return DjangoWorkSource(alias, inbox, partial(_outbox_in_django, program, alias, named), failures_to)
     is_of_app = named is not None and is_deferred(named.store) and is_deferred(inbox)
     if named is not None and not is_of_app and (check_same := getattr(named.store, "check_same", None)) is not None:

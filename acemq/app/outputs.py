@@ -1,11 +1,10 @@
 """What an `App` sends, as far as its declarations tell. Nothing declares a call of `send` or `publish` itself."""
 
-from __future__ import annotations
-
 from acemq.app.parts import AppOutput
 from acemq.app.program import Program
 from acemq.core.topology import union
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
+lazy from acemq.app.notices import notice_queue_of
 
 
 def outputs_of(program: Program) -> list[AppOutput]:
@@ -20,8 +19,6 @@ def outputs_of(program: Program) -> list[AppOutput]:
 def _notices_of(program: Program) -> list[AppOutput]:
     if not program.notice_senders:
         return []
-    from acemq.app.notices import notice_queue_of  # SQLAlchemy is optional.
-
     return [
         AppOutput(queue, each.payload, each.codec, summary=f"Notice of a message that has failed in {each.source}.")
         for each in program.handlers

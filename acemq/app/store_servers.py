@@ -1,7 +1,5 @@
 """Lets a store that connects at its first call refuse its server at the start, before a deploy has replaced all."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from typing import Protocol

@@ -10,8 +10,6 @@ exit_codes.py  how errors end a command          bulk.py       preview and confi
 `jobs/access.py` and `sources.py` open them. Each other file is named after its commands.
 """
 
-from __future__ import annotations
-
 import sys
 
 from acemq.errors import MissingExtraError

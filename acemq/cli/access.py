@@ -1,12 +1,10 @@
 """Gives a command access to a broker or an outbox. The parameters of each class are options of the command line."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq._util.aio import run_in_chosen_loop
 from acemq.cli import options as o
@@ -19,11 +17,10 @@ from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
 from acemq.ops.setup.databases import reaching
 from acemq.stores.outbox_names import outbox_names
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
-    from acemq.ops.attention.remedies import Remedy
-    from acemq.stores.sql.outbox import DbOutboxStore
+lazy from acemq._drivers.sql.address import endpoint_of
+lazy from acemq.jobs import Jobs
+lazy from acemq.ops.attention.remedies import Remedy
+lazy from acemq.stores.sql.outbox import DbOutboxStore
 
 
 class Access:
@@ -129,7 +126,6 @@ class OutboxAccess(Access):
         """
         store = self.store
         seconds = self.timeout.total_seconds()
-        from acemq._drivers.sql.address import endpoint_of
 
         async def run() -> T:
             try:

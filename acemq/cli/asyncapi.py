@@ -1,7 +1,5 @@
 """`acemq asyncapi`: prints the AsyncAPI document of an `App`."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import redirect_stdout
 from typing import Annotated

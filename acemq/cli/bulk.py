@@ -1,7 +1,5 @@
 """A bulk act at the command line: its preview, the words that confirm it, its progress and its result."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The decorator of commands: it adds the shared options, and turns errors into exit codes."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection
 from typing import Any

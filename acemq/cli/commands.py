@@ -1,12 +1,10 @@
 """The commands. Each reads its options, calls the ops layer and prints the result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 from msgspec.structs import asdict, replace
@@ -42,9 +40,7 @@ from acemq.ops.setup.apply_outcome import outcome_between
 from acemq.ops.setup.capabilities import table_row
 from acemq.ops.setup.needs import plan_with_needs
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
 
 app = typer.Typer(
     name="acemq",

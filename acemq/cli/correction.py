@@ -1,13 +1,11 @@
 """`acemq dlq correct`: replays one dead letter with another body."""
 
-from __future__ import annotations
-
 import difflib
 import time
 from datetime import timedelta
 from itertools import takewhile
 from operator import eq
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import msgspec
 import typer
@@ -24,9 +22,7 @@ from acemq.mq import AceMQ
 from acemq.ops.corrections import Correction
 from acemq.ops.messages.bodies import is_json, unknown_fields_text
 from acemq.ops.messages.dead_letters import DeadLetter
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
 
 MAX_COMPARED_BYTES = 256 * 1024
 MAX_COMPARED_LINES = 5_000

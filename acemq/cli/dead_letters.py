@@ -1,7 +1,5 @@
 """`acemq dlq show`: the faults of a queue, its first messages, or one message."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Annotated

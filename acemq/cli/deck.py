@@ -1,7 +1,5 @@
 """The command `acemq deck`: its options, and the sources that it serves."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable

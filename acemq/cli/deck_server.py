@@ -1,7 +1,5 @@
 """The web server of `acemq deck`."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import secrets
@@ -9,10 +7,16 @@ import socket
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+lazy from starlette.types import ASGIApp
+
 from acemq.deck import Deck, Operator
 from acemq.deck.services import side_by_side
 from acemq.deck.token_gate import TokenGate
 from acemq.errors import ConfigurationError, MissingExtraError
+lazy from acemq.app import App
+lazy from acemq.cli.output import Output
+lazy from acemq.jobs import Jobs
+lazy from acemq.ops.base.sources import Sources
 
 try:
     import uvicorn
@@ -20,13 +24,7 @@ except ModuleNotFoundError as error:
     raise MissingExtraError("The command acemq deck", "deck") from error
 
 if TYPE_CHECKING:
-    from starlette.types import ASGIApp
-
-    from acemq.app import App
-    from acemq.cli.output import Output
     from acemq.deck.access import Role
-    from acemq.jobs import Jobs
-    from acemq.ops.base.sources import Sources
 
 STOP_SECONDS = 25
 """Longest wait for open requests at a stop. A bulk act works for 20 s, and then writes its audit record."""

@@ -1,7 +1,5 @@
 """`acemq erase`: finds and deletes what the sources keep of one person."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Exit codes, and how errors become them: a command never ends with a traceback."""
 
-from __future__ import annotations
-
 import io
 import logging
 import os

@@ -1,7 +1,5 @@
 """The command `acemq explain`."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import Annotated
 

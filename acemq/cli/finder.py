@@ -1,14 +1,12 @@
 """Finds the broker, topology, job store and outbox of a command: in an option, in `--app`, or in a setting."""
 
-from __future__ import annotations
-
 import asyncio
 import getpass
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 from acemq._drivers import django
 from acemq._util.inspection import implements
@@ -30,13 +28,13 @@ from acemq.ops.base.sources import SourceName
 from acemq.ops.setup.databases import check_database_url
 from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
 from acemq.stores.outbox_names import full_outbox_name, outbox_names
-
-if TYPE_CHECKING:
-    from acemq.app.parts import Part
-    from acemq.app.program import Program
-    from acemq.stores.sql.outbox import DbOutboxStore
-    from acemq.stores.sql.table_store import TableStore
-
+lazy from acemq._drivers.sql.database import drop_idle
+lazy from acemq.app.parts import Part
+lazy from acemq.app.program import Program
+lazy from acemq.app.tables import message_tables
+lazy from acemq.stores.sql.outbox import DbOutboxStore
+lazy from acemq.stores.sql.source import EngineSource
+lazy from acemq.stores.sql.table_store import TableStore
 
 _LOGIN_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")
 """The options of an `App` that hold only for its own broker."""
@@ -83,8 +81,6 @@ class SourceFinder:
 
         The broker of an `App` comes as its tables, which have its `tls=` and `credentials=`.
         """
-        from acemq.app.tables import message_tables  # SQLAlchemy is optional.
-
         own_broker = message_tables(self.program, self.default_url) if self.program and not self.url else None
         urls = [None if own_broker else self.url or self.default_url, self.database or settings.named_database_url()]
         if (jobs := self.job_store_url) is not None:
@@ -195,9 +191,6 @@ class SourceFinder:
         if not (url := self.database or settings.named_database_url()):
             return None
         check_database_url(url)
-        from acemq.stores.sql.outbox import DbOutboxStore
-        from acemq.stores.sql.source import EngineSource
-
         # The application may have made its engine with any driver, and have installed no other.
         source = EngineSource(url, None, None, lenient=True, schema=self.schema)
         name = source.table_name(OUTBOX_TABLE if self.table is None else self.table, "outbox")
@@ -228,8 +221,6 @@ async def close_engine_of(store: DbOutboxStore | TableStore) -> None:
 
     The next step of a command has another event loop.
     """
-    from acemq._drivers.sql.database import drop_idle
-
     if (engine := store.location.engine) is not None:
         await drop_idle(engine)
 

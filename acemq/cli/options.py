@@ -1,7 +1,5 @@
 """Options of several commands."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from typing import Annotated, Any

@@ -1,7 +1,5 @@
 """`acemq outbox`: the records of an outbox, and releasing, discarding or cancelling them."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The command `acemq overview`."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 

@@ -1,7 +1,5 @@
 """`acemq dlq purge`: deletes dead-lettered and parked messages."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """`acemq schedules`: lets operators read, trigger and change the schedules of a job store."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Annotated

@@ -1,7 +1,5 @@
 """Lets `explain` and `deck` take `--app` more than once."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from contextlib import AsyncExitStack

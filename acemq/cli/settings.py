@@ -1,21 +1,19 @@
 """Broker, database and topology of a command: from an option, a variable, or `[tool.acemq]` in pyproject.toml."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, cast
+from typing import NamedTuple, cast
+lazy import tomllib
 
 from acemq._util.urls import read_variable, without_secrets
 from acemq.core.topology import Topology
 from acemq.core.transport_registry import is_database
 from acemq.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from acemq.app.parts import Part
+lazy from acemq.app import App, program_of
+lazy from acemq.app.parts import Part
 
 URL_VARIABLE = "ACEMQ_URL"
 TOPOLOGY_VARIABLE = "ACEMQ_TOPOLOGY"
@@ -115,11 +113,8 @@ def _load_topology(where: str, url: str | None) -> tuple[Topology, Sequence[Part
             found = getattr(found, part)
         if callable(found):
             found = found()
-        if not isinstance(found, Topology):
-            from acemq.app import App, program_of  # Most commands need no `App`.
-
-            if isinstance(found, App):
-                return program_of(found).topology_on(url), program_of(found).parts
+        if not isinstance(found, Topology) and isinstance(found, App):
+            return program_of(found).topology_on(url), program_of(found).parts
     except Exception as error:
         text = without_secrets(f"{type(error).__name__}: {error}")
         raise ConfigurationError(f"topology {where!r} could not be loaded from here: {text}") from error
@@ -131,8 +126,6 @@ def _load_topology(where: str, url: str | None) -> tuple[Topology, Sequence[Part
 
 
 def _project_setting(name: str) -> str | None:
-    import tomllib  # 15 ms that `acemq run` rarely needs
-
     try:
         value: object = tomllib.loads(Path("pyproject.toml").read_text("utf-8"))
     except FileNotFoundError:

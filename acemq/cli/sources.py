@@ -1,7 +1,5 @@
 """Lets `overview`, `explain` and `deck` work on all sources at once."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress

@@ -1,13 +1,10 @@
 """Next steps as lines for a shell. Each has the options with which it finds the sources of the current command."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import TYPE_CHECKING
 
 from acemq.cli.command import NO_AUDIT, SHARED_OPTIONS
 from acemq.cli.finder import SourceFinder
@@ -18,10 +15,8 @@ from acemq.core.topology.names import lane_queues_of, ordered_queue_of
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import backend_of
 from acemq.stores.outbox_names import outbox_names
-
-if TYPE_CHECKING:
-    from acemq.ops.attention.entries import NextStep
-    from acemq.ops.base.sources import SourceName
+lazy from acemq.ops.attention.entries import NextStep
+lazy from acemq.ops.base.sources import SourceName
 
 _HINT = re.compile(r"(?<=`)acemq [^`]+(?=`)|(?:^|(?<=: ))acemq .+$")
 _ANY_SOURCE = re.compile(r" --app module:app(`)(?: \(or --database URL\))?")

@@ -1,7 +1,5 @@
 """`acemq streams`: continues the readers that have stopped at an entry."""
 
-from __future__ import annotations
-
 import shlex
 from functools import partial
 from typing import Annotated

@@ -1,14 +1,12 @@
 """Commands for all tables of a program: `create`, `sql` and `check`."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable
 from datetime import timedelta
 from enum import StrEnum
 from types import FunctionType, MethodType
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -25,9 +23,7 @@ from acemq.cli.settings import named_broker_url, named_database_url, unnamed_dat
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.setup.databases import check_database_url
-
-if TYPE_CHECKING:
-    from acemq.ops.setup.tables import Part, TablesReport
+lazy from acemq.ops.setup.tables import Part, TablesReport, examine, sql_of
 
 tables = typer.Typer(help="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None)
 
@@ -84,7 +80,6 @@ class TablesAccess(Access):
 
     def examine(self, *, create: bool) -> list[TablesReport]:
         parts = self.parts()
-        from acemq.ops.setup.tables import examine
 
         async def run() -> list[TablesReport]:
             return [await examine(part, within=self.timeout, create=create) for part in parts]
@@ -131,8 +126,6 @@ def create_tables(access: TablesAccess) -> None:
 def print_tables(access: TablesAccess) -> None:
     """Print the SQL that creates the tables, without connecting."""
     parts = access.parts()
-    from acemq.ops.setup.tables import sql_of
-
     items = [{"part": part[0], "sql": sql_of(part)} for part in parts]
     access.output.json_items("tables.sql", items)
     if not access.output.as_json:

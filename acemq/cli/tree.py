@@ -1,7 +1,5 @@
 """Draws the tree of an explanation as lines of text."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime

@@ -1,7 +1,5 @@
 """`acemq topology unbind`: removes one binding."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 from typing import Annotated

@@ -3,8 +3,6 @@
 The bodies are those of `fixtures/wire/CONTRACT.md`, section 10.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

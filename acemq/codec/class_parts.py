@@ -1,7 +1,5 @@
 """Finds the classes that an annotation names, also in annotations that msgspec cannot read."""
 
-from __future__ import annotations
-
 import dataclasses
 import typing
 from collections.abc import Callable, Iterator, Mapping

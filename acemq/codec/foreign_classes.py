@@ -1,7 +1,5 @@
 """Encodes and decodes payload classes of pydantic and attrs, whose rules msgspec ignores."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import gc
@@ -17,6 +15,10 @@ from typing import Any
 
 import msgspec
 from msgspec import inspect
+lazy import pydantic
+lazy from pydantic import EncodedBytes
+lazy from pydantic.fields import FieldInfo
+lazy from pydantic_core import ArgsKwargs
 
 from acemq._util.inspection import signature_of
 from acemq.codec.class_parts import COLLECTIONS, MAX_CACHED_CLASSES, is_pydantic, is_row
@@ -164,8 +166,6 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
         return None
     if not any(is_pydantic(kind) and hasattr(kind, "__dataclass_fields__") for kind in _classes_in(into)):
         return None
-    import pydantic
-
     make: Any = pydantic.TypeAdapter
     if "by_name" not in signature_of(make.validate_python).parameters:
         return None  # pydantic has `by_name` only from 2.11 on.
@@ -311,10 +311,6 @@ def converted(value: Any) -> Any:
 
 
 def _made_by_pydantic(kind: Any, value: Any) -> Any:
-    from pydantic import EncodedBytes
-    from pydantic.fields import FieldInfo
-    from pydantic_core import ArgsKwargs
-
     given: dict[str, Any] = {}
     for name, field in kind.__pydantic_fields__.items():
         each = getattr(value, name)

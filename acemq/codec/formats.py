@@ -1,10 +1,9 @@
 """Formats of a body: JSON, MessagePack, text and bytes, and the protocols that any codec implements."""
 
-from __future__ import annotations
-
 from codecs import BOM_UTF8
 from collections.abc import Callable
 from typing import Any, Protocol, runtime_checkable
+lazy from json import detect_encoding
 
 import msgspec
 
@@ -199,8 +198,6 @@ def _is_json(text: bytes) -> bool:
 
 def _other_format(body: bytes) -> str | None:
     """Return the error text for a body that is compressed, has a schema id, or is in another encoding than UTF-8."""
-    from json import detect_encoding
-
     encoding = "gzip" if body.startswith(b"\x1f\x8b") else detect_encoding(body)
     # JSON in UTF-16 and UTF-32 can begin with a zero byte, too.
     if (id := schema_id_of(body)) is not None and not _is_json(body.decode(encoding, "replace").encode()):

@@ -1,7 +1,5 @@
 """Opaque bodies, which have other bytes at each send of one payload, and how they are compared all the same."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

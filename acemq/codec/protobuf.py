@@ -1,7 +1,5 @@
 """Protocol Buffers, with the classes that `protoc` generates."""
 
-from __future__ import annotations
-
 import logging
 from datetime import timedelta
 from importlib import import_module

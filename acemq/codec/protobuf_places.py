@@ -3,8 +3,6 @@
 `(1, 0)` is the first message within the second message of the file. Enums and services are not counted.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Writes pydantic's models, and finds them in a payload. It also handles rows of SQLModel, which are such models."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache

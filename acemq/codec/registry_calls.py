@@ -1,7 +1,5 @@
 """The calls of a codec to its schema registry."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The port to a schema registry (`fixtures/wire/CONTRACT.md`, section 12)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Protocol

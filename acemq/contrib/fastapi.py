@@ -1,7 +1,5 @@
 """An `App` in a FastAPI application: its connection as a dependency, and its health checks."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from fastapi import APIRouter

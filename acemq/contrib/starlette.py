@@ -1,7 +1,5 @@
 """Health checks of an `App` in a Starlette application. An endpoint uses the connection as `app.mq`."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from starlette.requests import Request

@@ -1,7 +1,5 @@
 """Receives the requests on `acemq.control` in a private queue, and answers them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

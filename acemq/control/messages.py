@@ -3,8 +3,6 @@
 Processes of several versions read them side by side, so a new field needs a default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Annotated, Literal

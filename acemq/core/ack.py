@@ -1,7 +1,5 @@
 """`Ack`: the decision about a delivery, which a handler returns."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """The times of work that this build of a program cannot read, and leaves for another build."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 UNREADABLE_AFTER = timedelta(hours=1)

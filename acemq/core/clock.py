@@ -1,7 +1,5 @@
 """Clocks: the system's, and one that tests can move."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -1,7 +1,5 @@
 """Copies of deliveries, for messages that are republished: retried, dead-lettered, parked or replayed."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from acemq.core import headers as h

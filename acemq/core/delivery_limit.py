@@ -5,8 +5,6 @@ connection and crash, and a client cannot act at the last two. So acemq acts whe
 high, the delivery is replaced by an equal copy, whose count begins anew. Any other delivery can be returned in any way.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from acemq.core import headers as h

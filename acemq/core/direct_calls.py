@@ -1,7 +1,5 @@
 """Lets `once` see the sends, enqueues, signals and cancels of its handler that are not part of its transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar

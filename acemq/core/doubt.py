@@ -3,8 +3,6 @@
 The names of classes and attributes decide, and a few texts, as the errors of clients have no common base.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """The mark of a failed message whose work may be done already, or cancelled. A replay moves it only by force."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The headers are those of `fixtures/wire/CONTRACT.md`, section 1.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Iterable, Mapping
 from datetime import UTC, datetime, timedelta

@@ -4,8 +4,6 @@ Two failures have the same fault if their errors have the same class, place in t
 with a digit or an `@` are not compared, because they are numbers, ids or addresses. Nor is the path of a URL.
 """
 
-from __future__ import annotations
-
 import re
 from hashlib import blake2b
 from itertools import groupby

@@ -3,8 +3,6 @@
 The transport delivers a stand-in in their place. It cannot be decoded, so it halts the partition or is parked.
 """
 
-from __future__ import annotations
-
 GAP_CONTENT_TYPE = "application/vnd.acemq.gap"
 """Marks a stand-in, whose body says what is missing."""
 

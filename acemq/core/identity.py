@@ -3,8 +3,6 @@
 The manual has the same table, in `docs/reference/behaviour/once.md`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum, auto
 from hashlib import sha256

@@ -4,8 +4,6 @@ Renewals need many turns of the event loop, and an open connection. Handlers can
 silent. The thread needs neither: each of its renewals has a new connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading

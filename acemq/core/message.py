@@ -1,7 +1,5 @@
 """`Message`, which a handler receives, and the result of its settlement."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Awaitable, Callable, Sequence
 from contextvars import ContextVar

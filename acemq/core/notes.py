@@ -3,8 +3,6 @@
 A note is stored in the place of a program's fingerprint. It has a prefix, which names its kind, and a short hash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from enum import Enum, auto
 from functools import lru_cache

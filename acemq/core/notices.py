@@ -5,8 +5,6 @@ The headers of a dead letter would not do. A retry of the notice removes them, a
 That header holds only texts and whole numbers.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from acemq.core import headers as h

@@ -5,8 +5,6 @@ See fixtures/wire/CONTRACT.md sections 3 and 4.
 `RoutingSlip` has the names of steps, in reserved headers. `Itinerary` has addresses, in one JSON header.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime

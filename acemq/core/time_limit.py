@@ -1,7 +1,5 @@
 """The time limit of a handler, `handler_timeout`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """A tombstone is a record whose value is null, which differs from an empty body. Only Kafka has such records."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ message, they cost a fifth of a frozen dataclass, and their classes load fifty t
 returns a copy with changed fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum

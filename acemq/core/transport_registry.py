@@ -3,20 +3,16 @@
 To add a transport, add a folder to `acemq/transports` and a row to `TRANSPORTS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from difflib import get_close_matches
 from importlib import import_module
-from typing import TYPE_CHECKING
+lazy from importlib.metadata import entry_points
 
 import msgspec
 
 from acemq._util.urls import read_scheme
 from acemq.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from acemq.core.transport import Capabilities, Factory, Transport
+lazy from acemq.core.transport import Capabilities, Factory, Transport
 
 
 class Known(msgspec.Struct, frozen=True, kw_only=True):
@@ -84,8 +80,6 @@ def _factory_of(scheme: str) -> Factory:
         if plain in known.schemes:
             factory: Factory = import_module(f"acemq.transports.{name}").transport
             return factory
-    from importlib.metadata import entry_points  # takes 20 ms, and most programs do not need it
-
     for entry in entry_points(group=_GROUP, name=scheme):
         loaded: Factory = entry.load()
         return loaded

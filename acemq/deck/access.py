@@ -1,7 +1,5 @@
 """Checks of a request's sender, origin and size. Each refusal is an `HTTPException`."""
 
-from __future__ import annotations
-
 import inspect
 import logging
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Addresses of views and acts. All are relative, so the Deck need not know the path that a proxy gives it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import datetime

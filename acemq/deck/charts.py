@@ -1,7 +1,5 @@
 """The geometry of a chart. Templates draw it as SVG, with the same numbers as a table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple

@@ -1,13 +1,10 @@
 """`Deck`: the ASGI application."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 from starlette.exceptions import HTTPException
@@ -34,13 +31,6 @@ from acemq.jobs import Jobs
 from acemq.mq import AceMQ
 from acemq.ops.base.sources import Sources
 from acemq.stores import OutboxKeeper
-
-if TYPE_CHECKING:
-    from acemq.app import App
-    from acemq.core.topology import Topology
-    from acemq.jobs import Jobs
-    from acemq.mq import AceMQ
-    from acemq.stores import OutboxKeeper
 
 
 class Deck:

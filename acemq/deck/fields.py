@@ -1,7 +1,5 @@
 """The fields of an address and a form, as values. A wrong one is refused by its name."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager

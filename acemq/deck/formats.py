@@ -1,7 +1,5 @@
 """Formats values for templates. Users' text stays text, also if it has control characters."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

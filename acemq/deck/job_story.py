@@ -1,7 +1,5 @@
 """Helps the page of a job to show each error once."""
 
-from __future__ import annotations
-
 from acemq.jobs.formats.step_failures import without_mark
 from acemq.ops.base.wording import without_step_advice
 

@@ -1,7 +1,5 @@
 """The dead letters that one Deck has read, kept so that its next pages do not fetch them again."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter, defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ That page asks again each second, with a ticket in its address, until it gets th
 no page has asked for 30 s. A process that does not know the ticket only lets the browser ask again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

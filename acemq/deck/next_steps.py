@@ -1,7 +1,5 @@
 """The links that stand for the next steps of the attention list and of `explain`."""
 
-from __future__ import annotations
-
 import shlex
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The texts that tell an operator about an error. No error becomes a response 500."""
 
-from __future__ import annotations
-
 import msgspec
 from starlette.exceptions import HTTPException
 

@@ -1,7 +1,5 @@
 """The queues of all kinds, each with the same numbers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The reading of the overview, which all browsers of one process share."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The pages and the repairs to which the parts of a tree lead. Each act leads back to the tree."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 

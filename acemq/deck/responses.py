@@ -1,7 +1,5 @@
 """Pages, redirects and static files, each with the headers that protect it."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from functools import cache
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """Every address of the Deck, with the role that it needs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """The Decks of several services, each below its own name. So each page and each act has the sources of one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from urllib.parse import quote
 

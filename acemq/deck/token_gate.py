@@ -1,7 +1,5 @@
 """The access of `acemq deck`: a token, by a link or a form, is exchanged for a signed cookie."""
 
-from __future__ import annotations
-
 import hmac
 import math
 import secrets

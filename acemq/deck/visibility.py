@@ -3,8 +3,6 @@
 Contents are the bodies, headers, arguments and results that a program has written, and the key of an encrypted body.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from operator import is_

@@ -1,7 +1,5 @@
 """One request of an operator, with all that a view or an act needs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Jobs for programs without an event loop."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import Any, Self, overload
 

@@ -1,7 +1,5 @@
 """Limits and defaults of jobs, and the checks of what a caller gives."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Registers a task with its `Jobs`, and checks its hook and its retry policy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -1,10 +1,7 @@
 """The facts about one message, outbox record or job, as the commands and the Deck list them."""
 
-from __future__ import annotations
-
 import json
 import re
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -14,12 +11,10 @@ from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.values import JobRecord, JobState, JobView
 from acemq.ops.base.wording import counted
 from acemq.ops.jobs.workflows import summary_of
-
-if TYPE_CHECKING:
-    from acemq.jobs import JobWait
-    from acemq.ops.jobs.jobs import JobDetails
-    from acemq.ops.messages.dead_letters import DeadLetter
-    from acemq.ops.outbox import RetiredRecord
+lazy from acemq.jobs import JobWait
+lazy from acemq.ops.jobs.jobs import JobDetails
+lazy from acemq.ops.messages.dead_letters import DeadLetter
+lazy from acemq.ops.outbox import RetiredRecord
 
 type Facts = list[tuple[str, object]]
 

@@ -4,12 +4,9 @@ It works on any store that retires records (`OutboxKeeper`). The store decides w
 its largest number of attempts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -24,10 +21,8 @@ from acemq.ops.messages.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.outbox.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
 from acemq.stores.outbox import OutboxCountingKeys
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
-    from acemq.stores.sql import DbOutboxStore
+lazy from acemq.jobs import Jobs
+lazy from acemq.stores.sql import DbOutboxStore
 
 RECORDS_PER_RELEASE = 500
 

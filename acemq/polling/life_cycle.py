@@ -1,7 +1,5 @@
 """The life cycle of a polling transport. It connects once for each opening, and does not reconnect."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """A subscription that polls its broker."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Compares and extends a declared `Topology`, and finds the queues that a message goes to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from acemq.core.topology import Finding, Topology

@@ -1,7 +1,5 @@
 """Base class for transports that poll. Seven abstract methods give access to the broker."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from abc import ABC, abstractmethod

@@ -1,7 +1,5 @@
 """The rows in which the messages of held keys wait, as values. `acemq.stores.sql.held` stores them."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import msgspec

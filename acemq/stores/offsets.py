@@ -1,7 +1,5 @@
 """The port to a store of offsets: how far one reader has read each of its streams."""
 
-from __future__ import annotations
-
 from typing import Protocol, runtime_checkable
 
 from acemq._util.checks import check_count

@@ -1,7 +1,5 @@
 """Names that tell the outboxes of one program apart, in its health and on the command line."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import PurePath
 from typing import Any

@@ -1,7 +1,5 @@
 """The jobs of a `MessageHarness`: all `Jobs` of the process in memory, and workers for those that the `App` works."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Harness for tests of jobs: your `Jobs` on a memory store, with a clock that only the test moves."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta

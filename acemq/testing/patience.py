@@ -1,7 +1,5 @@
 """The rule of both harnesses: the clock stands while work waits for something other than the clock."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Hashable, Mapping

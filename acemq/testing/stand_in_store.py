@@ -1,13 +1,12 @@
 """The memory store that replaces a job store of the program in a harness."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from msgspec.structs import replace
+lazy from sqlalchemy import Connection, select
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.clock import MovableClock
@@ -17,12 +16,9 @@ from acemq.jobs.stores.signals import accept
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.values import EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed
 from acemq.testing.stepped_worker import HarnessStore
-
-if TYPE_CHECKING:
-    from sqlalchemy import Connection
-
-    from acemq._drivers.sql.commits import Committer
-    from acemq._drivers.sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
+lazy from acemq._drivers.sql.commit_calls import follow_commit
+lazy from acemq._drivers.sql.commits import Committer
+lazy from acemq._drivers.sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
 
 _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, store=DbJobStore(engine, clock=h.clock))"
 
@@ -42,8 +38,6 @@ class StandInStore(HarnessStore):
 
     @cached_property
     def _transactions(self) -> CallerTransactions:
-        from acemq._drivers.sql.joining import CallerTransactions  # SQLAlchemy is optional
-
         return CallerTransactions()
 
     async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
@@ -136,14 +130,10 @@ class StandInStore(HarnessStore):
 def _prepare(connection: Connection, _: Committer) -> None:
     """Let transactions on a SQLite file take turns from their beginning, as they do with the real store."""
     if connection.dialect.name == "sqlite":
-        from sqlalchemy import select
-
         connection.execute(select(1).with_for_update())
 
 
 def _staged_in(connection: Connection, committer: Committer) -> dict[Callable[[], object], object]:
-    from acemq._drivers.sql.commit_calls import follow_commit
-
     if committer is None:  # a driver reports no commit
         raise CapabilityError("the job store of a harness", "transactions of a driver", "this call", _ADVICE)
     return follow_commit(connection).writes

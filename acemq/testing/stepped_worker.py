@@ -1,7 +1,5 @@
 """A worker for tests: it ticks, fetches and runs jobs when a test asks, and has no timers but those of its jobs."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

@@ -1,7 +1,5 @@
 """Streams for the harness, on top of the memory transport, which has none."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta

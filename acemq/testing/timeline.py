@@ -1,7 +1,5 @@
 """Moves the clock of a test from one instant to the next, and lets messages and jobs finish their work at each."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """`acemq deck` beside `task.waiting` succeeded jobs and a fifth as many dead ones, while five browsers refresh."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -1,7 +1,5 @@
 """Explains orders of ten parts, with `task.sent` published outbox records and their claims between them."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from statistics import median

@@ -1,7 +1,5 @@
 """acemq with a backlog and handlers that take 50 ms. One message in 20 fails, or none."""
 
-from __future__ import annotations
-
 import asyncio
 
 import acemq

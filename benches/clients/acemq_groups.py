@@ -1,7 +1,5 @@
 """Jobs in `task.keys` groups: work off a backlog, enqueue, fetch, and start beside the backlog of another group."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from itertools import cycle, islice

@@ -1,7 +1,5 @@
 """A user's test of a schedule, on the clock of `JobsHarness`."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 

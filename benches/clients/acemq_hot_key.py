@@ -1,7 +1,5 @@
 """Messages of one key on their way to a quorum queue: from the outbox, or published directly and each awaited."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager

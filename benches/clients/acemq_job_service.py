@@ -1,7 +1,5 @@
 """The service on acemq's jobs, without a broker: a job for each order, with the lock of its customer and `once`."""
 
-from __future__ import annotations
-
 from contextlib import AbstractAsyncContextManager
 
 from sqlalchemy.ext.asyncio import AsyncSession

@@ -1,7 +1,5 @@
 """Jobs of acemq: work off a backlog, enqueue, wake an idle worker, fetch."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable

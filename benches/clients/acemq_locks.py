@@ -1,7 +1,5 @@
 """A worker of acemq on PostgreSQL, with jobs that share `Task.keys` locks."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The reads of an operator, beside `task.waiting` succeeded jobs and a fifth as many dead ones."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """acemq with an ordered queue, and with the same queues used without an order."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Jobs of acemq whose plain function does nothing, in the threads of the worker or in its child processes."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """acemq on RabbitMQ, used as its guide shows."""
 
-from __future__ import annotations
-
 import asyncio
 
 import acemq

@@ -1,7 +1,5 @@
 """Programs that use only released names, so that they also run on an earlier release."""
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 import tempfile

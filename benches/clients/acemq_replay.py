@@ -1,7 +1,5 @@
 """acemq replaying dead letters, as its guide shows."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 

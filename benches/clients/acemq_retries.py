@@ -1,7 +1,5 @@
 """acemq consuming from a quorum queue, to which a retry queue returns all messages at once."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Messages in a database, for the suite `drivers`: a replay of one fault, and the backlog of an ordered queue."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -3,8 +3,6 @@
 It has the defaults, or with `Task.concurrency` the options that the manual recommends for production.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractAsyncContextManager
 
 from sqlalchemy import text

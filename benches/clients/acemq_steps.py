@@ -1,7 +1,5 @@
 """One workflow whose steps are empty, insert a row under `once`, or commit that row apart from their record."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from sqlalchemy import make_url, text

@@ -1,7 +1,5 @@
 """acemq with a stream."""
 
-from __future__ import annotations
-
 import acemq
 from acemq import From, MemoryOffsetStore, Message, Topology
 from benches.order import Order, orders

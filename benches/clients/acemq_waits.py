@@ -1,7 +1,5 @@
 """Jobs that wait: the time from a signal to the handler, and a fetch beside many suspended jobs."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from statistics import median

@@ -1,7 +1,5 @@
 """Writers that each commit one outbox record after the other, with different keys. No relay runs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """aio-pika, used as its documentation shows. It encodes JSON with msgspec, as acemq does."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 
 import aio_pika

@@ -3,8 +3,6 @@
 It has no retries, no dead-letter queue and no purge of its inbox. A run without failures needs none.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 import zlib

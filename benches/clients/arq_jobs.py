@@ -1,7 +1,5 @@
 """arq with one worker in this process. It keeps no results, and polls often, so that it never waits for its timer."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Any

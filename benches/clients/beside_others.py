@@ -1,7 +1,5 @@
 """acemq with one queue or outbox record, in tables full of messages and records of others."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager

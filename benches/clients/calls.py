@@ -1,7 +1,5 @@
 """Counts the functions of acemq that one publish, one delivery and one job call."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterator

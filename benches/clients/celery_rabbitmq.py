@@ -1,7 +1,5 @@
 """Celery with confirmed publishes, and a worker in this process that acknowledges after the task."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

@@ -1,7 +1,5 @@
 """acemq with some guarantees off. Without envelope it uses only the transport, without confirms only the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import timedelta

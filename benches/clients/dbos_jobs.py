@@ -4,8 +4,6 @@ The job `signal` measures the time from `send` to the return of `recv`. The jobs
 of many steps or transactions.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

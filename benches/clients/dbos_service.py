@@ -3,8 +3,6 @@
 The writer enqueues the workflow in its transaction. A transaction of a datasource books the order once.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager

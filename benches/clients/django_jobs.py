@@ -1,7 +1,5 @@
 """Tasks of `django_site`: enqueue them, or let the worker command of their backend work off a backlog."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

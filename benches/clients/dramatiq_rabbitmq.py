@@ -1,7 +1,5 @@
 """Dramatiq with confirmed publishes, and a worker with one thread in this process."""
 
-from __future__ import annotations
-
 import os
 import threading
 from typing import Any

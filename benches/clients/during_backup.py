@@ -1,7 +1,5 @@
 """A quiet service whose database is being backed up. It measures the database, at first and after many messages."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import logging

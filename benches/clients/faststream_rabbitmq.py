@@ -1,7 +1,5 @@
 """FastStream, used as its documentation shows. Its handler takes a dict, which is its fastest type."""
 
-from __future__ import annotations
-
 import logging
 import math
 from typing import Any

@@ -1,7 +1,5 @@
 """FastStream on a Redis stream with a consumer group. Its handler takes a dict, which is its fastest type."""
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -4,8 +4,6 @@ Neither has keys or an inbox, so the partitions and the inbox are those of the s
 outbox queue with one worker, because more workers would change the order.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncGenerator

@@ -3,8 +3,6 @@
 They use only released names, and import only what they need, because their memory is measured.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import AsyncIterator

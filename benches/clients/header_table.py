@@ -1,7 +1,5 @@
 """Encoding and decoding the headers of a message, with acemq and with pamqp, which aiormq uses."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """A client of the suite `drivers`. Its first task names the library, and that of each burst what to measure."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable

@@ -3,8 +3,6 @@
 `Task.backend` names the way to the database. Each library is imported only by its own client.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable

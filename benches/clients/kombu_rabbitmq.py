@@ -1,7 +1,5 @@
 """kombu, which uses py-amqp."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import kombu

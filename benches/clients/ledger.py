@@ -4,8 +4,6 @@ A writer commits an order and its message. The handler adds the order to the bal
 process, as `examples/payments` does. Run as a client, it has no messaging: orders reach the handler through memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -1,7 +1,5 @@
 """`asyncio.Queue` and acemq on `memory://`, with producer and consumer in one process."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 

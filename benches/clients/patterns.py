@@ -1,7 +1,5 @@
 """The patterns of acemq on RabbitMQ, and the bare operations that they use."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """pgqueuer on asyncpg, as its documentation shows it: one queue manager in this process."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

@@ -1,7 +1,5 @@
 """pika with its blocking connection, which waits for each confirm."""
 
-from __future__ import annotations
-
 import msgspec
 import pika
 from pika.adapters.blocking_connection import BlockingChannel

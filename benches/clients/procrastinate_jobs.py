@@ -1,7 +1,5 @@
 """procrastinate as a worker for a backlog, with so many jobs at once as the task says."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

@@ -1,7 +1,5 @@
 """procrastinate, used as its documentation shows, with jobs deferred in batches and one worker in this process."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Any

@@ -1,7 +1,5 @@
 """py-amqp, which blocks. It can wait for one confirm only, so with a larger window they are counted here."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit

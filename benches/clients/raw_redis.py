@@ -1,7 +1,5 @@
 """The scripts of the Redis transport, sent by redis-py alone. It encodes and decodes only the payloads."""
 
-from __future__ import annotations
-
 import msgspec
 from redis.asyncio import Redis
 

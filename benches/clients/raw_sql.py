@@ -1,7 +1,5 @@
 """The SQL statements of the transport, executed through asyncpg or sqlite3 alone; and a bare NOTIFY."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

@@ -3,8 +3,6 @@
 All of them encode and decode the same orders. The messages of acemq also have its envelope; the others have none.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Taskiq with its aio-pika broker, and a worker in this process."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

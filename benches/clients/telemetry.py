@@ -1,7 +1,5 @@
 """acemq on `memory://` and with the memory store of jobs, under the OpenTelemetry SDK that the task asks for."""
 
-from __future__ import annotations
-
 import acemq
 from acemq import Message, Topology
 from acemq.jobs import Jobs

@@ -1,7 +1,5 @@
 """Sets up an OpenTelemetry SDK as `Task.promises` asks. Its exporter discards the spans."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 TRACING, SOME_TRACING = "tracing", "1 % of traces"

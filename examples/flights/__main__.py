@@ -16,8 +16,6 @@ Begin to read at `service.py`, which is the program that you would write. The ot
 `story.py` has the five steps, `crash.py` the worker that is killed, and `count.py` the SQL of the final count.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import logging

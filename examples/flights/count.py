@@ -1,7 +1,5 @@
 """Compares the service's tables with the file of flights, in plain SQL and without acemq."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Sequence
 from contextlib import closing

@@ -4,8 +4,6 @@ One booking is committed, and its message is not acknowledged yet. Another is wr
 kill, the broker delivers both again: the first must be skipped, and the second must be booked.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """Reads the file of flights."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, fields
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Removes what an earlier run has left, so that each run begins with empty queues and tables."""
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Prints the story: its headings and sentences, the progress of a wait, the final count, and the tree of one flight."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

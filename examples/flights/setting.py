@@ -1,7 +1,5 @@
 """The input of a run, and the places of its broker, its database and its log."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes commands for the reader's shell: PowerShell on Windows, and a POSIX shell elsewhere."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """The five steps of the demo. Each does something to the service, waits for the effect, and says what it has found."""
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 import sys

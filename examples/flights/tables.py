@@ -1,7 +1,5 @@
 """Reads tables from CSV files, also as spreadsheets save them. An empty field and `NA` mean unknown."""
 
-from __future__ import annotations
-
 import codecs
 import csv
 import io

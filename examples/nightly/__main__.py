@@ -4,8 +4,6 @@ In the first night the download succeeds at its third attempt. In the second it 
 requeues it in the morning. In production, `acemq jobs work` takes the place of the harness.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import tempfile

@@ -1,7 +1,5 @@
 """A local web server with the flights of each day. It fails as often as it is told to."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from collections.abc import Generator

@@ -1,7 +1,5 @@
 """The program: each night it downloads the flights of the day before, sums up each airport, and prints a report."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import date, timedelta

@@ -4,8 +4,6 @@ It needs no server: broker and database are two files. `--broker amqp://localhos
 `--database postgresql+asyncpg://…` PostgreSQL.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import csv

@@ -5,8 +5,6 @@ each order that is sent, a reminder is scheduled. Some scans of delivery notes a
 sum is wrong.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import csv

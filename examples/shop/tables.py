@@ -1,7 +1,5 @@
 """The tables of the shop, and those of acemq in the same database."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

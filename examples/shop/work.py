@@ -1,7 +1,5 @@
 """The two processes that are killed: `relay` publishes committed orders, and `billing` makes an invoice for each."""
 
-from __future__ import annotations
-
 import os
 import random
 from datetime import timedelta

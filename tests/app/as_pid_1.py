@@ -1,7 +1,5 @@
 """Runs a command as the first process of a container."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 

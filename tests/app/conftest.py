@@ -1,7 +1,5 @@
 """`acemq run` as a child process, the way an operator starts it."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import secrets

@@ -1,7 +1,5 @@
 """A worker with probes, and what they answer."""
 
-from __future__ import annotations
-
 import json
 import urllib.request
 from collections.abc import Callable

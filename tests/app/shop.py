@@ -1,7 +1,5 @@
 """The program that `test_run.py` starts as `acemq run tests.app.shop:app`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

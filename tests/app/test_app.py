@@ -1,7 +1,5 @@
 """An `App` inside a program: the order of its start and stop, what a failure does, and whose context a handler has."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import signal

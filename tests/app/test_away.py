@@ -1,7 +1,5 @@
 """An `App` in a web application whose broker is away, and in an event loop that ends without a stop."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator

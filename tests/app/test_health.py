@@ -1,7 +1,5 @@
 """`acemq run --health-port`: what an orchestrator is told while a worker starts, works, stands still and stops."""
 
-from __future__ import annotations
-
 import re
 import signal
 import socket

@@ -1,7 +1,5 @@
 """`acemq jobs work`, and `acemq run` with an `App` that has only jobs: one process, one way to stop."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

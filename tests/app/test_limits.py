@@ -1,7 +1,5 @@
 """`--max-jobs` and `--max-memory`: a process finishes its work and is replaced."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """`acemq run --processes`: several processes run the App, and their parent stops and replaces them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

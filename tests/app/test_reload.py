@@ -1,7 +1,5 @@
 """`acemq run --reload`: the program starts again when its files change, and not otherwise."""
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`acemq run`, as an operator and an orchestrator see it: signals, exit codes, log lines."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

@@ -1,7 +1,5 @@
 """Handlers that open their own database session, from a pool that a service has opened."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import timedelta
 

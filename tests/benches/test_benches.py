@@ -1,7 +1,5 @@
 """The runner of the benchmarks: that it takes turns, divides rightly, and writes down what it should and no more."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Commands run in this process, against the shared broker; `tests/cli/test_terminal.py` runs them in a terminal."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -3,8 +3,6 @@
 Each is one command, typed into a real terminal against a real broker.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Topologies for the command line to find."""
 
-from __future__ import annotations
-
 import logging
 import os
 from datetime import timedelta

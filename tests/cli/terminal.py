@@ -1,7 +1,5 @@
 """Real terminals: one whose keys and signals go through the system, and one that draws a screen."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

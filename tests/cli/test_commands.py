@@ -1,7 +1,5 @@
 """What each command shows and does, how it ends, and what it leaves where it is."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

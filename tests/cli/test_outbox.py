@@ -1,7 +1,5 @@
 """`acemq outbox` against each database: what it shows, what it changes, and what it refuses."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

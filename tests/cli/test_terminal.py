@@ -1,7 +1,5 @@
 """The command line in a real terminal: it asks, shows a bar, and ends cleanly when Ctrl-C is pressed."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Avro schemas, and a record with a field of each type."""
 
-from __future__ import annotations
-
 import enum
 import json
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Two versions of one Avro schema."""
 
-from __future__ import annotations
-
 import json
 
 ID = {"name": "id", "type": "string"}

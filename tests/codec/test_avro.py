@@ -1,7 +1,5 @@
 """The Avro codecs alone: payload classes, logical types, changed schemas and bad input."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -1,7 +1,5 @@
 """Avro wherever a codec is accepted, and what becomes of a message that cannot be read now, or ever."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Large payloads that lie in a store: what travels, what is read, and what becomes of a message when they cannot be."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """From payload to body and back, for every kind of payload class and every content type that is read."""
 
-from __future__ import annotations
-
 import gc
 import json
 import traceback

@@ -1,7 +1,5 @@
 """Encrypted bodies: what a broker holds, keys that rotate, and what an error gives away."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

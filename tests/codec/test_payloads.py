@@ -1,7 +1,5 @@
 """Ten kinds of payload, written and read by two codecs over both transports: what comes out is what went in."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """acemq on the connection of an aio-pika program, beside a program that uses acemq alone."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import time

@@ -1,7 +1,5 @@
 """A Django project that publishes and consumes, on PostgreSQL and RabbitMQ. Each of its processes is a real one."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """An `App` in a FastAPI or Starlette application: what requests and orchestrators are told, under a real server too."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Serves a web application in a process of its own."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """What a handler may answer."""
 
-from __future__ import annotations
-
 import pickle
 from datetime import timedelta
 from typing import Any

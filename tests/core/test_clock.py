@@ -1,7 +1,5 @@
 """The clock that tests move, and the few rules about time."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta, timezone
 from functools import partial

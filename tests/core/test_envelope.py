@@ -1,7 +1,5 @@
 """The envelope as a value: what it holds, and that what is written reads back."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a header may be called and may hold, and how one that arrives is read."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta, timezone

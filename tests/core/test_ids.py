@@ -1,7 +1,5 @@
 """Message ids."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

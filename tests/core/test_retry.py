@@ -1,7 +1,5 @@
 """Retry policies: pure arithmetic, so properties rather than examples. The examples are in fixtures/wire/retry.json."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any

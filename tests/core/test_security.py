@@ -1,7 +1,5 @@
 """Credentials and TLS: read when they are needed, refused by the name of the setting, never shown."""
 
-from __future__ import annotations
-
 import pickle
 import ssl
 import traceback

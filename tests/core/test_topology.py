@@ -1,7 +1,5 @@
 """Topologies as values: routing, names, and everything that can be said about them without a broker."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Workers as child processes, and the ways in which they end."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

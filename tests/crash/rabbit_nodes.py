@@ -1,7 +1,5 @@
 """A cluster of RabbitMQ nodes that a test may kill."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 

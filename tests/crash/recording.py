@@ -1,7 +1,5 @@
 """What happened in a process that may be killed at any moment: a file of lines, each written before the next thing."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Counts of live objects and tasks in this process, and of connections on the broker."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -1,7 +1,5 @@
 """A process that handles commands and events: `python -m tests.crash.subscribing PLAN`. SIGTERM drains and ends it."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

@@ -1,7 +1,5 @@
 """A program of ten consumers in which much goes wrong: `python -m tests.crash.ten_consumers PLAN`. SIGTERM ends it."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -1,7 +1,5 @@
 """The broker dies under load, or goes away for a while: what was confirmed is there, and everything comes back."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

@@ -1,7 +1,5 @@
 """A process that is killed while it handles messages: twice is possible, never zero (promises 2, 3 and 4)."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import signal

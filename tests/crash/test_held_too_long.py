@@ -1,7 +1,5 @@
 """A delivery that is held for ever, or given back for ever: the broker takes it away, and it ends somewhere."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Killed owners of ordered partitions: order per key holds, nothing is lost, no key has two handlers at once."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import defaultdict

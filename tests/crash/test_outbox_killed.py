@@ -1,7 +1,5 @@
 """A relay and a unit of work that are killed at each of their steps: at least once, never lost, never half."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """The broker refuses something for good, or has another queue under a name: only what is concerned is disturbed."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """A replay that is interrupted: what its result says is what a client that is not ours finds in both queues."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """A replay that is killed in the middle: nothing is lost, and what was in hand may be there twice."""
 
-from __future__ import annotations
-
 import signal
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Requests whose link is cut, and whose responder dies: an answer or an error for each, within its time."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import time

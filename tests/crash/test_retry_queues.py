@@ -1,7 +1,5 @@
 """Brokers die while messages come due in retry queues and delay queues: every message arrives."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import defaultdict

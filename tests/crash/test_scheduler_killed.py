@@ -1,7 +1,5 @@
 """A scheduler that dies, or loses its link, while it moves messages on: late, perhaps twice, never lost."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import time

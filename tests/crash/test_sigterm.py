@@ -1,7 +1,5 @@
 """A process that is asked to end: what it has begun is finished and settled, what it has not begun is for others."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Literal
 

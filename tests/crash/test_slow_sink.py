@@ -1,7 +1,5 @@
 """A handler far slower than its broker holds a prefetch of messages, and nothing grows."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

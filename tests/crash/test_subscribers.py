@@ -1,7 +1,5 @@
 """Several processes of several services: who handles a command or an event, and what is left of them."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import Counter

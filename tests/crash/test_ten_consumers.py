@@ -3,8 +3,6 @@
 ACEMQ_CHAOS_SECONDS=1800 makes the first a long one, ACEMQ_CHAOS_STOPS=100 the second; ACEMQ_CHAOS_SEED repeats one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -1,7 +1,5 @@
 """The transport of the docs, installed as a stranger's package, which acemq finds by its scheme."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

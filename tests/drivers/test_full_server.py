@@ -1,7 +1,5 @@
 """A server that has no connection left."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

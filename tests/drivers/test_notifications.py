@@ -1,7 +1,5 @@
 """Listeners on one database share a connection."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack
 

@@ -1,7 +1,5 @@
 """acemq's own pools are small at light load, and grow when that would slow their calls."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

@@ -1,7 +1,5 @@
 """A connection whose broker keeps leases, on a clock that stands still: fixtures for the modules that name them."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Writes to a queue and looks into it, as another program would."""
 
-from __future__ import annotations
-
 from acemq import AceMQ
 from acemq.core.headers import HeaderValue
 from acemq.core.transport import Outgoing, Published

@@ -1,7 +1,5 @@
 """`Depends` in handlers, steps and tasks."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import threading

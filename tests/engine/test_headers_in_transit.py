@@ -1,7 +1,5 @@
 """Headers are the same on every transport, whatever becomes of the message."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import timedelta
 from pathlib import Path

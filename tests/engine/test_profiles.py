@@ -1,7 +1,5 @@
 """One program under each profile. A handler sees the same, or the first use is refused by name."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Starts the processes of the payments service."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import ExitStack
 from itertools import count

@@ -1,7 +1,5 @@
 """The second half of the shop, run as its readers run it: sums of money, shelves, reminders and scans come out even."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import subprocess

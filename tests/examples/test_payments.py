@@ -1,7 +1,5 @@
 """The service with all four patterns: by its tests, and as processes on SQLite and on RabbitMQ with each server."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """The payments service during a rolling restart of three RabbitMQ nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time

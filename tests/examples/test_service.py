@@ -1,7 +1,5 @@
 """The example service as processes, by the commands of its compose file: what is ordered is shipped, and only once."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import secrets

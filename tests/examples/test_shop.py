@@ -1,7 +1,5 @@
 """The shop, run as its readers run it: it kills its own processes, and proves that nothing was lost or done twice."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

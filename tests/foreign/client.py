@@ -4,8 +4,6 @@
 `Wire` is a plain socket that hides nothing.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Requests and answers between us and another client: fixtures/wire/CONTRACT.md section 9."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

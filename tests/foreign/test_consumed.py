@@ -1,7 +1,5 @@
 """What other libraries write is read as the contract says: fixtures/wire/CONTRACT.md sections 1, 3, 4, 7 and 9."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import AsyncIterator

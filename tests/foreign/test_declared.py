@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md sections 2 and 3.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from datetime import timedelta
 from typing import Any

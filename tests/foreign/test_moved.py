@@ -1,7 +1,5 @@
 """What the library's own copies look like to another client: fixtures/wire/CONTRACT.md sections 2, 3, 4 and 7."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """What a publish puts on the wire, read by another client: fixtures/wire/CONTRACT.md section 1."""
 
-from __future__ import annotations
-
 import re
 import socket
 import struct

@@ -7,8 +7,6 @@ build/fuzz/TARGET keeps the inputs that reached new branches. A finding is a fil
 `make fuzz TARGET=cron ARGS=build/fuzz/cron-crash-…`, and add a plain test for it to the tests of its parser.
 """
 
-from __future__ import annotations
-
 import logging
 import subprocess
 import sys

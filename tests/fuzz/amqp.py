@@ -4,8 +4,6 @@ The bytes of a finding, as `read` understands them, become an example of
 tests/transports/rabbitmq/unit/test_malformed.py.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, contextmanager
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Checks that hold for any bytes from a broker: an `AmqpProtocol` with all its channel handlers on a fake socket."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from types import SimpleNamespace

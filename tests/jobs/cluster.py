@@ -1,7 +1,5 @@
 """One database with the programs that work on its jobs, in child processes and in that of the test."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Jobs in memory, on the clock of the system or on a movable one."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A worker whose process tests kill: `python -m tests.jobs.program PLAN`. It notes each start and end of a handler."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

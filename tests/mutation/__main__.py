@@ -1,7 +1,5 @@
 """Test the mutants of one group, and update its verdicts and its report in build/mutants."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """The mutants of a file: those of mutmut, and one without each statement that has an effect or returns a constant."""
 
-from __future__ import annotations
-
 import difflib
 import inspect
 import pkgutil

@@ -3,8 +3,6 @@
 `mutmut run` would collect them for each mutant, and run all that enter its function, even if they miss its line.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import resource

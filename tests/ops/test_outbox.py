@@ -1,7 +1,5 @@
 """An outbox as an operator sees it, of any store that retires records."""
 
-from __future__ import annotations
-
 import warnings
 from datetime import UTC, datetime, timedelta
 

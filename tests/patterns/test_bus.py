@@ -1,7 +1,5 @@
 """Commands and events by class: who handles them, what is on the broker, and what is refused."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import sys

@@ -1,7 +1,5 @@
 """Sagas: the way forward, the way back, and what stops either."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable

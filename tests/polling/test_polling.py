@@ -1,7 +1,5 @@
 """A transport of seven verbs, whose broker fails, is slow, and is asked by callers who do not wait."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import timedelta

@@ -10,8 +10,6 @@ A server that somebody else started is never used and never touched: what is kil
 which it was started here. All calls block; in a coroutine use `asyncio.to_thread(server.restart)`.
 """
 
-from __future__ import annotations
-
 from tests.services.databases import Database, LocalDatabase, MariaDB, PostgreSQL
 from tests.services.kafka import Kafka, KafkaCluster
 from tests.services.prometheus import Prometheus, promtool

@@ -1,7 +1,5 @@
 """Process that cleans up after a killed test session: it ends its servers and removes their files."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -4,8 +4,6 @@
 of MySQL, which then takes the place of MariaDB in every test.
 """
 
-from __future__ import annotations
-
 import grp
 import os
 import pwd

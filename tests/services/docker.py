@@ -3,8 +3,6 @@
 These servers have no password, so their ports are published on the loopback only.
 """
 
-from __future__ import annotations
-
 import gc
 import secrets
 import shutil

@@ -3,8 +3,6 @@
 `ACEMQ_KAFKA_VERSION` chooses another version.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import socket

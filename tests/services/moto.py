@@ -1,7 +1,5 @@
 """A private moto server, which stands for SQS, SNS, S3 and EventBridge. It keeps its data in memory."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

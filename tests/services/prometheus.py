@@ -1,7 +1,5 @@
 """A private Prometheus, and its `promtool`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """A RabbitMQ node of one's own."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

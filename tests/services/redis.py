@@ -3,8 +3,6 @@
 `ACEMQ_REDIS_BIN` names the `bin` folder of another Redis or Valkey than the installed one.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

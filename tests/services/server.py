@@ -1,7 +1,5 @@
 """What tests may do to a server, and the ways one is had."""
 
-from __future__ import annotations
-
 import atexit
 import fcntl
 import os

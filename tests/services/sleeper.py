@@ -1,7 +1,5 @@
 """A server that only sleeps, for the tests of what all servers share."""
 
-from __future__ import annotations
-
 from tests.services import LocalServer
 
 

@@ -1,7 +1,5 @@
 """A small file system that a test can really fill."""
 
-from __future__ import annotations
-
 import errno
 import subprocess
 from collections.abc import Generator

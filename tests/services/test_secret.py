@@ -1,7 +1,5 @@
 """The watch over passwords (tests/secret.py) sees one wherever it is printed."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`make simulate`: checks new seeds until one fails, the time is over, or Ctrl-C is pressed."""
 
-from __future__ import annotations
-
 import argparse
 import gc
 import itertools

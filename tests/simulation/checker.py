@@ -1,7 +1,5 @@
 """Checks the history of a scenario of messages against all rules."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.simulation.rules import delivery, handlers, outcomes, patterns

@@ -4,8 +4,6 @@ Of the first seeds, it takes those that add the most `situations` and branches o
 is spent. The same code gives the same seeds on every machine. Choose again after a change to what is drawn.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

@@ -4,8 +4,6 @@ Each round sends a few payments. Meanwhile the disk fills, or a policy deletes d
 both happen. When no message waits any more, each payment must have ended as it would in a calm run.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from contextlib import suppress

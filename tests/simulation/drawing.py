@@ -4,8 +4,6 @@ A scenario gets only a few kinds of trouble and of events. With all kinds at onc
 and no kind would come often enough to reach a limit.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 from random import Random

@@ -1,7 +1,5 @@
 """What happened in a run, recorded outside acemq. Messages are named by their labels."""
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import dataclass, field, replace
 from math import inf

@@ -3,8 +3,6 @@
 Each entry must be booked once, and a queue that runs must delete its old claims.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections import Counter

@@ -4,8 +4,6 @@ Each round sends one message for each id. When all is quiet, the calls of the ha
 must be those of the table in the manual, which is read from that page. At the end, an operator forces the other work.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Each default is the most ordinary choice. A scenario prints only what differs from it, as Python that makes it again.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """Checks one seed, and describes a failure so that it can be run again."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, fields

@@ -1,7 +1,5 @@
 """Reduces a failing scenario to a small one that still fails."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import MISSING, fields, replace
 

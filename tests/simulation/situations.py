@@ -3,8 +3,6 @@
 Each is a tuple. Lines of code would say too little, because most faults show only in one such combination.
 """
 
-from __future__ import annotations
-
 from itertools import combinations, pairwise
 
 from tests.simulation.jobs.scenario import Job

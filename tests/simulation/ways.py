@@ -4,8 +4,6 @@ Each stop writes a row. It may refuse a message, but only until the dead letter 
 So a duplicate that reached the handler would leave a row. Whatever the events are, the rows are those of a calm run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import tempfile

@@ -1,7 +1,5 @@
 """`make soak`: runs all patterns together on each broker in turn, while servers, connections and workers are killed."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import secrets

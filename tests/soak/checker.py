@@ -26,8 +26,6 @@ after the one before it is accepted. So a number that was sent and is no longer 
 All processes append to one file, so the order of the lines is that of time.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 

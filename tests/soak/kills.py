@@ -1,7 +1,5 @@
 """The kills of a run, drawn from its seed."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What each worker of the soak runs: it sends and handles all flows. `python -m tests.soak.program PLAN`."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import logging

@@ -1,7 +1,5 @@
 """The figures of a run, and the manual's table, which adds up the stored runs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 from statistics import median

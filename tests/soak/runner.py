@@ -1,7 +1,5 @@
 """One run of the soak: starts the workers, kills, and waits until all work has ended."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

@@ -1,7 +1,5 @@
 """The two servers of a run: a broker, and a PostgreSQL for the outbox. The jobs are in Redis if that is the broker."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Where the stores of these tests live: in memory, and in databases whose clock a test may move."""
 
-from __future__ import annotations
-
 import sqlite3
 import threading
 import warnings

@@ -1,7 +1,5 @@
 """Records for an outbox, and what its relay has made of them."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Stores of claims: one holder at a time, whoever asks, and by the clock of the store."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tables that many processes make at once, that Alembic makes, and whose names a database would misread."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The unit of work: claim, writes and announcements are one commit, or nothing was ever there."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import nullcontext, suppress

@@ -1,7 +1,5 @@
 """Relays on a long day: transactions and tables that are larger than anybody planned, and listeners that are cut."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -1,7 +1,5 @@
 """Schema registries: ids and versions, in memory and in each database, also from many processes at once."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -1,7 +1,5 @@
 """Whose transaction a record is in: published are exactly those whose transaction committed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

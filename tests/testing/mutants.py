@@ -1,7 +1,5 @@
 """Tests of the suites themselves. A mutant is the memory transport with one defect, which a scenario must find."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A program tested with the harness: what it sees, what it refuses, what it does not let pass."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Each mutant makes its scenario fail, and its scenario alone is asked."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

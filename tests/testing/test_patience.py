@@ -1,7 +1,5 @@
 """The clock of a harness stands while a handler, step, job or relay waits for anything but the clock."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

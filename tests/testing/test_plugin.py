@@ -1,7 +1,5 @@
 """What the pytest plugin costs a project that has acemq installed and no conformance suite."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

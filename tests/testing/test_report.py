@@ -1,7 +1,5 @@
 """The kit's own parts: how scenarios are chosen, how a run is told, and that the published table is of this kit."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

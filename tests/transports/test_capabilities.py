@@ -1,7 +1,5 @@
 """The engine asks what a transport can do, and not which one it is."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Calls that share a trip, each with a time limit of its own on one timer of all."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

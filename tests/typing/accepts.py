@@ -1,7 +1,5 @@
 """What both checkers must let through, with the types that they must see. Imported by `refuses.py`; never run."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Handlers that take the payload and dependencies: what both checkers accept, and what they refuse. Never run."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from typing import Annotated, assert_type
 

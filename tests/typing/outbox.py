@@ -1,7 +1,5 @@
 """The example service is checked with this module. An outbox takes only the payload class of its destination."""
 
-from __future__ import annotations
-
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 

@@ -1,7 +1,5 @@
 """What both checkers must refuse, line by line: an ignore that is no longer needed fails the build."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker

@@ -1,7 +1,5 @@
 """Steps, tasks and sagas under `once`: what both checkers accept, and what they refuse. Never run."""
 
-from __future__ import annotations
-
 from typing import assert_type
 
 from sqlalchemy.ext.asyncio import AsyncSession

@@ -1,7 +1,5 @@
 """Waiting for work that a cancellation of the caller does not reach."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import weakref

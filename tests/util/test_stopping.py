@@ -1,7 +1,5 @@
 """Work that has a moment by which it must be over."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

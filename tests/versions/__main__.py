@@ -1,7 +1,5 @@
 """Installs the newest and the oldest supported versions, and runs the tests of each set. Other options go to pytest."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

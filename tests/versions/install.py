@@ -1,7 +1,5 @@
 """Installs the programs of a set from conda-forge, and its libraries into a virtual environment."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

@@ -1,7 +1,5 @@
 """`pytest --version-set NAME` runs the tests of a set."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.suites import short_tests

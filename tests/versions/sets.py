@@ -3,8 +3,6 @@
 This module needs only the standard library: it is read before anything is installed.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Wine 8.0 has faults of its own, which decide the versions. Python 3.12 crashes i
 with Rust lack a DLL. Newer versions of typer need such a wheel, that of pydantic.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import select

@@ -3,8 +3,6 @@
 A plugin, because the tests may be shared out among processes, and each of those has run a part.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md, appendix A.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """A retry policy of the fixtures as one of ours."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """One fixture file of the wire contract: its cases, and the library code that answers each of their ops."""
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Awaitable, Callable, Collection, Mapping

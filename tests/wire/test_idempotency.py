@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 13: three answers to a claim, on every store, and what a consumer makes of each."""
 
-from __future__ import annotations
-
 import inspect
 from contextvars import ContextVar
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 3: a route of step names in reserved headers."""
 
-from __future__ import annotations
-
 from tests.wire.answers.slip_declared import (
     DECLARED,
 )

@@ -1,7 +1,5 @@
 """Code that the AWS transport and the S3 store share. Importing it needs the extra `aws`."""
 
-from __future__ import annotations
-
 from acemq.errors import MissingExtraError
 
 try:

@@ -1,7 +1,5 @@
 """Makes aiobotocore clients, and checks the options that say where they connect."""
 
-from __future__ import annotations
-
 import re
 from contextlib import AbstractAsyncContextManager, suppress
 from functools import cache

@@ -7,8 +7,6 @@ redis+cluster://[user:password@]host[:port][,host…]
 `rediss` in place of `redis` means TLS. Errors never quote a text that may hold a part of the password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Literal, NamedTuple

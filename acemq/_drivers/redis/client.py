@@ -4,8 +4,6 @@ It uses the connections of redis-py, and not its clients. Those do not say wheth
 connection for each concurrent command, and take no TLS context.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Coroutine, Sequence

@@ -1,7 +1,5 @@
 """One connection that many tasks use at once."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections import deque

@@ -1,7 +1,5 @@
 """Opens connections with credentials, TLS and a back-off for each node, and owns them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

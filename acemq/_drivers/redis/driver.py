@@ -1,7 +1,5 @@
 """The connection of redis-py, in each of its supported versions. No other module uses a private name of redis-py."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable

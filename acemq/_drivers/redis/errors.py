@@ -1,7 +1,5 @@
 """Translates the errors of redis-py. The class of the result says whether the command may have run."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Finds the primary of a key: the server of the URL, the one that sentinels name, or a node of a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -1,7 +1,5 @@
 """Lua scripts that the transport and the stores run on a Redis server."""
 
-from __future__ import annotations
-
 from hashlib import sha1
 from importlib.resources import files
 

@@ -1,7 +1,5 @@
 """Reads what a server keeps, and refuses a server that would lose data."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -13,8 +13,6 @@ There, `ssl=true` means `ssl-mode=VERIFY_IDENTITY`. psycopg cannot check a `Tls(
 Errors never quote a text that may hold a part of the password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Generator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The driver of MariaDB and MySQL: its options in a URL, how it logs in, and what depends on its version."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable, Mapping
 from functools import cache

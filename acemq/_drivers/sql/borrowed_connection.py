@@ -3,8 +3,6 @@
 Nothing here begins, ends, closes or configures that connection. SQLAlchemy's own adapters and pools would.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from importlib import import_module

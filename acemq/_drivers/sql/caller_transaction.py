@@ -1,7 +1,5 @@
 """Tells whether a caller's connection is in a transaction, without a round trip."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from typing import Any

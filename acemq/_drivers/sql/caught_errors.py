@@ -5,8 +5,6 @@ transaction, and commit only what came after the error. A transaction without er
 unless the engine has another listener for errors.
 """
 
-from __future__ import annotations
-
 from weakref import WeakSet
 
 from sqlalchemy import Connection, Dialect, RootTransaction, event

@@ -1,7 +1,5 @@
 """Follows a transaction of SQLAlchemy through its savepoints to its commit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from sqlalchemy import Connection, RootTransaction

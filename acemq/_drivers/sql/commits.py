@@ -1,7 +1,5 @@
 """Wakes the consumers, relays and workers of this process when a caller commits."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs a statement that every message needs from its compiled text, which saves a tenth of a millisecond."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary

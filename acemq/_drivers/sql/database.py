@@ -4,8 +4,6 @@ A piece of work is a function of a SQLAlchemy `Connection`. It is the same for a
 file (`sqlite_file.py`) and for a transaction of the caller (`joining.py`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import AsyncGenerator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """The statements that create tables, also as text for an administrator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

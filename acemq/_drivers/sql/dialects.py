@@ -1,7 +1,5 @@
 """The differences between databases, as data: the clock, the oldest version, and the meaning of errors."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from typing import Literal

@@ -1,7 +1,5 @@
 """Tells the socket and the session of a driver's connection and whether it has ended, and ends it."""
 
-from __future__ import annotations
-
 import selectors
 import weakref
 from collections.abc import Callable

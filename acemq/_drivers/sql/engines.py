@@ -1,7 +1,5 @@
 """Makes the engines with which acemq connects to a database, and logs their connections in."""
 
-from __future__ import annotations
-
 import logging
 import ssl
 import sys

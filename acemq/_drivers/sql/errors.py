@@ -1,7 +1,5 @@
 """Codes and texts of the errors that drivers raise."""
 
-from __future__ import annotations
-
 import re
 
 from sqlalchemy import exc

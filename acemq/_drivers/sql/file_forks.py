@@ -5,8 +5,6 @@ connections. It could then wait for ever, or write to a log that the parent has 
 closed, the child refuses the file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

@@ -4,8 +4,6 @@ The caller may have switched to a tenant's schema, by `search_path` on PostgreSQ
 has run for each tenant, that schema has copies of the tables, which no relay, worker or consumer reads.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -5,8 +5,6 @@ engine slows all its transactions by a sixth. So acemq wraps the methods by whic
 each engine. The listeners of the program have run by then, so the watch never takes them for a wait.
 """
 
-from __future__ import annotations
-
 import operator
 import threading
 from collections.abc import Callable, Mapping

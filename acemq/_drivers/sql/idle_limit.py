@@ -1,7 +1,5 @@
 """Lets the server end a transaction whose client freezes or is cut off. Its locks would stay for hours."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 from functools import partial

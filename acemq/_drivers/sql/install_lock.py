@@ -1,7 +1,5 @@
 """Lets one process at a time create tables. IF NOT EXISTS looks first and creates second, so two would both create."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 from hashlib import blake2b

@@ -1,7 +1,5 @@
 """Gives a connection of the application's pool another isolation level for a while."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from typing import Any

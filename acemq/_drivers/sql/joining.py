@@ -1,7 +1,5 @@
 """Runs statements in a transaction of the caller, which stays the caller's to end."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from pathlib import Path

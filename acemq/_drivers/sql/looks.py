@@ -5,8 +5,6 @@ handled since. A fetch that began at the first entry would read them all. So one
 finds a *floor*. The fetches until the next look begin there.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Receives PostgreSQL's notifications, by which processes tell each other of new work."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Hashable

@@ -11,8 +11,6 @@ No writer relies on another, so the rollback of one loses no notification of the
 A writer that ends between its commit and its notification leaves its work to the next notification or poll.
 """
 
-from __future__ import annotations
-
 import logging
 import operator
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Warns of a snapshot that keeps PostgreSQL from removing dead rows, and names who holds it."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections import deque

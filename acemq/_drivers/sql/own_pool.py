@@ -1,7 +1,5 @@
 """A pool of acemq's own, with the settings of a program's engine."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any, overload
 

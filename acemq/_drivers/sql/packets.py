@@ -3,8 +3,6 @@
 These servers end the connection at a statement beyond `max_allowed_packet`, which looks like an outage.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import sqlalchemy as sa

@@ -4,8 +4,6 @@ Drivers prepare statements, and the server keeps their plans until the table is 
 empty table reads all of it, which takes minutes after a burst. To plan each time would double the time of a fetch.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import msgspec

@@ -1,7 +1,5 @@
 """Decides how many of acemq's calls use a pool at once, and so how many connections that opens."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque

@@ -1,7 +1,5 @@
 """The drivers of PostgreSQL: their options in a URL, which have the names of libpq, and how they log in."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Collection, Mapping

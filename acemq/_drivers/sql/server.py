@@ -1,7 +1,5 @@
 """Asks a server what it is, and refuses one on which the statements do not work."""
 
-from __future__ import annotations
-
 import msgspec
 import sqlalchemy as sa
 

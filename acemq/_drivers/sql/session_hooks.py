@@ -4,8 +4,6 @@ Listeners for each session would cost hundreds of calls for each message, so fiv
 module early: a new listener fails the sessions that are within another listener of that event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Literal, get_args

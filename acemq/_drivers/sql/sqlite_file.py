@@ -1,7 +1,5 @@
 """A connection to a SQLite file that other processes use too, and the thread that keeps it open."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

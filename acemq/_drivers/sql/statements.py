@@ -1,7 +1,5 @@
 """Reads SQL statements from files, and fills in the names of the tables."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import cache

@@ -3,8 +3,6 @@
 SQLAlchemy 2.1 writes them into CREATE TABLE. SQLAlchemy 2.0 cannot, so there an ALTER TABLE follows.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import sqlalchemy as sa

@@ -10,8 +10,6 @@ database has then. So an upgrade can be killed and repeated, and several can run
     SQLite       at once                     built while the other writers wait
 """
 
-from __future__ import annotations
-
 import logging
 import random
 from collections import defaultdict

@@ -3,8 +3,6 @@
 `may_be_busy` in `resources.py` says why such a connection is never asked for `in_transaction`.
 """
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing, suppress
 from typing import Any

@@ -3,8 +3,6 @@
 Drivers have no listeners, so such a connection gets a subclass that checks who calls it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import dataclass

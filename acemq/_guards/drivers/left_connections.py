@@ -4,8 +4,6 @@ That work cannot commit the writes that were open at a failure, and it loses the
 A guard does both. Drivers that are written in C can have none, so acemq can only close them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Generator, Sequence
 from contextlib import contextmanager, suppress

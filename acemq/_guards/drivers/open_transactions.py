@@ -1,7 +1,5 @@
 """Tells whether a driver's connection has a transaction with a write or a lock, as far as its database can say."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import Any
 

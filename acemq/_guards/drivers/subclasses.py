@@ -1,7 +1,5 @@
 """Wraps the methods of one object by giving it a subclass. Unlike attributes, that also works with `__slots__`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import wraps
 from typing import Any

@@ -1,7 +1,5 @@
 """The wait between the end of a handler or step and the cleanup of its dependencies."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Ends the statement of a thread that has outlasted its failed handler, so that its connection can be closed."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from concurrent.futures import Future

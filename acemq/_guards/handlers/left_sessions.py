@@ -4,8 +4,6 @@ Its writes are to be rolled back, as the retry repeats them. A session without w
 waits: its commit may tell the retry that a payment was made.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import cache

@@ -4,8 +4,6 @@ If it were closed under them, they would commit half of their work, keep its loc
 in a call that has nothing to do with the session, so the wait ends wherever acemq can take the session from them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack
@@ -25,6 +23,8 @@ from acemq._guards.started_work import STARTED_WORK, PoolCall, StartedWork, dema
 from acemq._util.aio.threads import run_in_own_thread
 from acemq._util.inspection import has_sqlalchemy
 from acemq.errors import AcemqError
+lazy from acemq._guards.drivers.left_connections import LeftConnections, commit_refused, may_have_writes
+lazy from acemq._guards.handlers.left_sessions import follow_writes, may_commit_writes, refuse_session
 
 _WAIT_SECONDS = 30.0
 _CANCELLED_WAIT_SECONDS = 3.0
@@ -34,8 +34,6 @@ _CANCELLED_WAIT_SECONDS = 3.0
 def prepare_for_left_work() -> None:
     """Call this early, as a new listener fails the sessions that are within another listener of that event."""
     if has_sqlalchemy():
-        from acemq._guards.handlers.left_sessions import follow_writes
-
         follow_writes()
 
 
@@ -151,8 +149,6 @@ class _LeftWork:
         uses = [(each, call) for call in late for each in sessions[call] if serves_threads(each)]
         drivers = None
         if uses:
-            from acemq._guards.drivers.left_connections import LeftConnections
-
             drivers = LeftConnections(uses, self._work, self._search, self._wait, self._interrupts)
             drivers.refuse_threads()
         for call in late:
@@ -178,16 +174,12 @@ class _LeftWork:
     def _refuse_sessions(self, *, is_late: bool) -> None:
         """The work of a step may finish its statements, as the handler could catch the error and commit them."""
         if self._work.has_failed and has_sqlalchemy():
-            from acemq._guards.handlers.left_sessions import refuse_session
-
             only_commit = not (is_late or self._wait.will_roll_back)
             for session, work in product(self._search.sessions, self._ended_works):
                 refuse_session(session, work, only_if_written=not is_late, only_commit=only_commit)
 
     def _refuse_commits(self, refusals: ExitStack) -> None:
         for connection in filter(is_connection_of_driver, self._search.sessions):
-            from acemq._guards.drivers.left_connections import commit_refused
-
             refusals.enter_context(commit_refused(connection, self._ended_works))
 
     async def _may_commit_half(self, users: Sequence[Left], written: Sequence[object]) -> bool:
@@ -204,15 +196,11 @@ class _LeftWork:
 
     async def _may_commit_writes(self, session: object) -> bool:
         if serves_threads(session):
-            from acemq._guards.drivers.left_connections import may_have_writes
-
             answer = run_in_own_thread(partial(may_have_writes, session), "acemq checks a connection")
             await self._wait.briefly([asyncio.wrap_future(answer)])
             return not answer.done() or answer.result()
         if not has_sqlalchemy():
             return False
-        from acemq._guards.handlers.left_sessions import may_commit_writes
-
         return may_commit_writes(session)
 
 

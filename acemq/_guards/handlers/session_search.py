@@ -3,8 +3,6 @@
 Here a session is anything with a transaction: also a connection, or a unit of work.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
@@ -13,6 +11,7 @@ from functools import cached_property
 from acemq._guards.object_parts import attributes_of, is_constant, parts_of
 from acemq._guards.resources import is_dbapi_connection, is_sqlite_connection
 from acemq._util.inspection import class_names_of, has_sqlalchemy
+lazy from acemq._guards.handlers.left_sessions import driver_connections_of
 
 _MAX_ITEMS = 10
 _MAX_PARTS = 200
@@ -75,8 +74,6 @@ def connections_under(sessions: Sequence[object]) -> list[object]:
     """Return the drivers' connections that SQLAlchemy uses for these sessions."""
     if not has_sqlalchemy():
         return []
-    from acemq._guards.handlers.left_sessions import driver_connections_of
-
     return [each for session in sessions for each in driver_connections_of(session)]
 
 

@@ -1,7 +1,5 @@
 """Cancelling: work that continues to its end when its caller is cancelled, and work that has to end."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys
@@ -9,6 +7,8 @@ from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from typing import Any
+
+lazy from anyio import CancelScope
 
 from acemq.errors import AcemqError
 
@@ -118,6 +118,4 @@ def shield_from_anyio() -> AbstractContextManager[object]:
     """
     if "anyio" not in sys.modules:
         return nullcontext()
-    from anyio import CancelScope
-
     return CancelScope(shield=True)

@@ -3,8 +3,6 @@
 Python then ends a daemon thread wherever it is. Within a greenlet, as SQLAlchemy uses them, that crashes the process.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import os

@@ -1,7 +1,5 @@
 """A time limit that can only be shortened."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable

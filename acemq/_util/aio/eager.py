@@ -1,7 +1,5 @@
 """Eager tasks: the first step runs at once, so that a task that never waits needs no turn of the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Coroutine

@@ -1,7 +1,5 @@
 """The event loops that acemq starts. The variable `ACEMQ_LOOP` chooses those in which a program's code runs."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Coroutine

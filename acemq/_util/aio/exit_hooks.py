@@ -1,7 +1,5 @@
 """Lets event loops in background threads finish their work when the program ends."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Coroutine, Iterable

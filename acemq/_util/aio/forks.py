@@ -1,7 +1,5 @@
 """Lets objects give up the connections and threads that a forked child has inherited."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress

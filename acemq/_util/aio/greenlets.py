@@ -1,7 +1,5 @@
 """A real thread in a program whose threads gevent has replaced by greenlets."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from contextlib import AbstractContextManager, nullcontext

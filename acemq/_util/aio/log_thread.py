@@ -4,8 +4,6 @@ A `logging.Handler` that publishes through `acemq.blocking` waits for that event
 lock meanwhile. A line that the loop's thread logs itself would wait for the lock, and both would wait for ever.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

@@ -4,8 +4,6 @@ The drivers call `loop.getaddrinfo` themselves, and would check a certificate ag
 So `own_lookups` wraps that method of the loop for the time of its block. The look-ups of other tasks stay as they are.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable, Generator

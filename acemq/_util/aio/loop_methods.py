@@ -1,7 +1,5 @@
 """Wraps a method of the program's event loop, and puts the method back when its last user has ended."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

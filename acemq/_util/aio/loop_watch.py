@@ -1,7 +1,5 @@
 """A thread that finds the call which blocks an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

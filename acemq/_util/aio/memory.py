@@ -1,7 +1,5 @@
 """The memory that this process uses."""
 
-from __future__ import annotations
-
 import mmap
 import sys
 

@@ -1,7 +1,5 @@
 """Lets a thread without an event loop share the code of a coroutine."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine
 from contextlib import closing
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """`Opening`, which `connect()`, `consume()` and similar calls return, and the base of the objects that it opens."""
 
-from __future__ import annotations
-
 import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Generator

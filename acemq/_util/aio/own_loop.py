@@ -1,7 +1,5 @@
 """Whether a caller runs on the event loop that an object belongs to."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

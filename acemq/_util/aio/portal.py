@@ -1,7 +1,5 @@
 """Calls from any thread onto an event loop in another thread."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

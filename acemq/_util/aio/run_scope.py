@@ -1,7 +1,5 @@
 """The scope around each run of a handler, task or step, such as the database connections of a framework."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from operator import call

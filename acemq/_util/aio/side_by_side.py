@@ -1,7 +1,5 @@
 """A loop whose turns overlap, for work that mostly waits for a server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 

@@ -1,7 +1,5 @@
 """SIGTERM and Ctrl-C: the signal handlers of all workers."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Runs endless work, and starts it again after a bug in it."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """Keeps background tasks until they end. An event loop refers to its tasks only weakly."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

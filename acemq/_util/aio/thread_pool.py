@@ -1,7 +1,5 @@
 """The threads of plain handlers. With Python's own pool, one that never returns would keep the program from ending."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading

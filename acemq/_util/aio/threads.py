@@ -1,7 +1,5 @@
 """Plain functions in threads, called from an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable

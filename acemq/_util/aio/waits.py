@@ -1,7 +1,5 @@
 """Notes what tasks wait for, so that a standstill can be reported with its cause."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager

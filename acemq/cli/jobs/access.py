@@ -1,7 +1,5 @@
 """Gives a command access to a job store, and defines the options that all such commands share."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,7 +1,5 @@
 """Commands that change jobs by their ids or by a filter: `cancel`, `requeue` and `purge`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Commands that make or change one job: `enqueue`, `edit` and `signal`."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Commands for the state that all processes of a job store share: `workers`, `breakers` and `audit`."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Annotated
 

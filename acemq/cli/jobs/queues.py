@@ -1,7 +1,5 @@
 """Commands for the queues of a job store: `queues`, `groups`, `pause`, `resume`, `cap`, `limit` and `keep`."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Annotated
 

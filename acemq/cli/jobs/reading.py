@@ -1,7 +1,5 @@
 """Commands that read jobs: `ls`, `faults`, `show` and `attempts`."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Commands for the tables of a job store: `schema`, `create` and `check`."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

@@ -1,7 +1,5 @@
 """The timeline of a workflow as a table."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """`acemq jobs work`: runs an `App` that has only a worker for the jobs of a program."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Options of the commands that run a worker."""
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import timedelta

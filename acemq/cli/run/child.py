@@ -1,7 +1,5 @@
 """A process that runs the `App` for `--processes`, a limit or `--reload`, as its parent sees it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`acemq run`: runs the `App` of a program until it receives SIGTERM or Ctrl-C."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Annotated

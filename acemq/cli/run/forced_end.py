@@ -1,7 +1,5 @@
 """Ends the process of a worker after its time limit, even if Python would wait longer for its threads."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

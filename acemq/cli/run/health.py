@@ -1,7 +1,5 @@
 """The health checks of a worker over HTTP, from a thread: they are answered while a module or a handler computes."""
 
-from __future__ import annotations
-
 import json
 import socket
 import threading

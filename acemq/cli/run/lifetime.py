@@ -1,7 +1,5 @@
 """The life of a worker's process: signals stop its `App` within one time limit, and the result is its exit code."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import signal
@@ -11,7 +9,7 @@ from collections.abc import Callable, Collection, Coroutine
 from contextvars import Context
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq._util.aio import Deadline
 from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
@@ -22,9 +20,7 @@ from acemq.cli.run.parent import FINISHED, MAKES_ROOM, NOT_READY, READY, STOPPIN
 from acemq.cli.run.probes import RunProbes
 from acemq.core.message import CURRENT
 from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
-
-if TYPE_CHECKING:
-    from acemq.cli.run.limits import LimitWatch
+lazy from acemq.cli.run.limits import LimitWatch
 
 TURN_LIMIT = timedelta(seconds=1)
 """Time by which a stop may exceed its limit. Then the event loop must be blocked, and the process is ended."""

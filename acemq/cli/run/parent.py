@@ -1,7 +1,5 @@
 """The parent of a process that `--processes`, a limit or `--reload` has started, as that process sees it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """The health checks of a worker: is it live, is it ready, and can it do its work?"""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Coroutine, Mapping

@@ -1,7 +1,5 @@
 """The parent for `--processes`, the limits and `--reload`: it starts processes, replaces them, and stops them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import signal

@@ -1,7 +1,5 @@
 """`--reload`: watches the files of the program. It needs the extra `reload`."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Callable

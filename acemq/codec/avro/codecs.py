@@ -1,7 +1,5 @@
 """The Avro codecs, and the frame that names a schema (`fixtures/wire/CONTRACT.md`, section 12)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from datetime import timedelta

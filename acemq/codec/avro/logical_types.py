@@ -5,8 +5,6 @@ must not change what a reader gets. So where only one schema has a logical type,
 have one, the writer's stays, because it has the unit or the scale of the stored number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The parts of a schema as fastavro has parsed it: a name, a list for a union, or a dict."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, cast

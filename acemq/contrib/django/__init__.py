@@ -11,29 +11,27 @@ service.py    the `App` of the settings          app_database.py  its database, 
 management/   the commands                       app_of_test.py   runs that `App` for a `TaskHarness`
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING
 
 from acemq.contrib.django.messages import add_to_outbox, connection, publish_on_commit
 from acemq.contrib.django.old_connections import closing_old_connections
+lazy from acemq.contrib.django.calls import (
+    asignal_job,
+    call_jobs,
+    cancel,
+    enqueue,
+    get_job,
+    remove_schedule,
+    save_schedule,
+    signal_job,
+)
+lazy from acemq.contrib.django.declaring import schedule, task_options, with_options
+lazy from acemq.contrib.django.project import get_jobs
 
 if TYPE_CHECKING:
     from acemq.contrib.django.backend import TaskBackend as TaskBackend
-    from acemq.contrib.django.calls import (
-        asignal_job,
-        call_jobs,
-        cancel,
-        enqueue,
-        get_job,
-        remove_schedule,
-        save_schedule,
-        signal_job,
-    )
     from acemq.contrib.django.deck import deck_urls as deck_urls
-    from acemq.contrib.django.declaring import schedule, task_options, with_options
-    from acemq.contrib.django.project import get_jobs
 
 __all__ = [
     "add_to_outbox",
@@ -54,20 +52,17 @@ __all__ = [
     "with_options",
 ]
 
-_LAZY = {
-    "TaskBackend": "backend",  # needs Django 6 or the package django-tasks
+_MAY_BE_REFUSED = {
+    "TaskBackend": "backend",  # needs Django 6
     "deck_urls": "deck",  # needs the extra `deck`
-    **dict.fromkeys(("schedule", "task_options", "with_options"), "declaring"),  # an outbox needs no jobs
-    **dict.fromkeys(("asignal_job", "call_jobs", "cancel", "enqueue", "get_job", "signal_job"), "calls"),
-    **dict.fromkeys(("remove_schedule", "save_schedule"), "calls"),
-    "get_jobs": "project",
 }
+"""The module of each name whose import can raise. As lazy names, they would fail tools that read each name."""
 
 
 # A type checker that sees `__getattr__` accepts every misspelt name.
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        if name not in _LAZY:
+        if name not in _MAY_BE_REFUSED:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"{__name__}.{_LAZY[name]}"), name)
+        return getattr(import_module(f"{__name__}.{_MAY_BE_REFUSED[name]}"), name)

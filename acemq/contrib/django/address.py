@@ -1,7 +1,5 @@
 """The two ways into a database of Django: the connection of its driver, and a URL for connections of acemq."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """The app `acemq.contrib.django`: it has the commands, and `migrate` creates its tables."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

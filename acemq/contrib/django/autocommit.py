@@ -1,7 +1,5 @@
 """Gives a task the autocommit of a worker, within the transaction of a test."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """`TaskBackend`: acemq as the backend of `django.tasks`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property

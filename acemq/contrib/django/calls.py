@@ -1,7 +1,5 @@
 """The calls of a view. Each uses Django's connection, so within `transaction.atomic()` it commits with the data."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TypedDict, Unpack, cast, overload
 from uuid import UUID

@@ -1,7 +1,5 @@
 """Prepares the child processes of a worker, so that a task with `process=True` finds Django as in a thread."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -14,6 +12,7 @@ from django.db.backends.signals import connection_created
 
 from acemq.errors import SoftTimeoutError
 from acemq.jobs.worker.children.hooks import prepare_children
+lazy from acemq.contrib.django.project import project_of
 
 
 def set_up_in_children(backend: str | None = None) -> None:
@@ -33,8 +32,6 @@ def _set_up() -> None:
 
 
 def _import_tasks(backend: str) -> None:
-    from acemq.contrib.django.project import project_of  # That module imports this one.
-
     project = project_of(backend)
     project.store.watch_connections()
     project.import_tasks()

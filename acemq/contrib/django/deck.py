@@ -3,15 +3,13 @@
 Under WSGI, Django would give each request a new event loop. So a plain view hands each request to one lasting loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import logging
 import threading
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from asgiref.sync import async_to_sync
 from django.core.exceptions import PermissionDenied
@@ -20,6 +18,8 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.urls import URLPattern, path
 from django.views.decorators.csrf import csrf_exempt
 from msgspec.structs import replace
+lazy from starlette.requests import Request
+lazy from starlette.types import Message, Scope
 
 from acemq._util.aio import LoopThread, Portal
 from acemq._util.aio.forks import after_fork
@@ -31,15 +31,10 @@ from acemq.deck import Deck, Operator
 from acemq.deck.deck import sources_of
 from acemq.errors import ConfigurationError
 from acemq.ops.base.sources import Sources
-
-if TYPE_CHECKING:
-    from starlette.requests import Request
-    from starlette.types import Message, Scope
-
-    from acemq.core.topology import Topology
-    from acemq.jobs import Jobs
-    from acemq.mq import AceMQ
-    from acemq.stores import OutboxKeeper
+lazy from acemq.core.topology import Topology
+lazy from acemq.jobs import Jobs
+lazy from acemq.mq import AceMQ
+lazy from acemq.stores import OutboxKeeper
 
 log = logging.getLogger("acemq.deck")
 

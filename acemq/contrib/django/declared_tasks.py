@@ -1,13 +1,11 @@
 """Gives each task of `django.tasks` a task of acemq. A job names one of these, so no row can cause an import."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 from django.apps import apps
@@ -31,9 +29,7 @@ from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
 from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.task import warn_of_steps_in_process
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.project import Project
+lazy from acemq.contrib.django.project import Project
 
 _OWN_ATOMIC = "use transaction.atomic() in the function instead"
 

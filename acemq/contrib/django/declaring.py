@@ -1,7 +1,5 @@
 """Additions to `django.tasks`: options of a task, options of one call, and schedules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypedDict, Unpack, cast
@@ -84,7 +82,7 @@ def task_options[F: Callable[..., Any]](**options: Unpack[DjangoTaskOptions]) ->
     `atomic=True` does not work with `async` or `process=True`. A thread cannot be killed, so a task that has ignored
     its time limit may still run beside its `on_death` function. Other backends ignore the options.
     """
-    check_option_names("task_options", options, DjangoTaskOptions.__annotations__)
+    check_option_names("task_options", options, DjangoTaskOptions.__optional_keys__)
     check_switch("atomic", options.get("atomic"))
 
     def decorate(function: F) -> F:

@@ -1,7 +1,5 @@
 """The option `eager`: jobs run without a worker, in the thread that commits them."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import threading
@@ -9,7 +7,7 @@ from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 from unittest.mock import patch
 
 from django.db import DEFAULT_DB_ALIAS, connections, transaction
@@ -31,9 +29,7 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.testing.jobs_harness import worker_on
 from acemq.testing.stepped_worker import NEVER, SteppedWorker
 from acemq.testing.timeline import describe
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.project import Project
+lazy from acemq.contrib.django.project import Project
 
 log = logging.getLogger("acemq")
 

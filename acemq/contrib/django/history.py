@@ -1,7 +1,5 @@
 """The history of one job, as its store knows it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

@@ -1,13 +1,11 @@
 """Runs jobs in the caller's thread and on its connections, for `TaskHarness` and the option `eager`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from contextvars import Context
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, cast
+from typing import cast
 from unittest.mock import patch
 
 from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
@@ -28,11 +26,9 @@ from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Actor, JobEdit, Retention
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.testing.stepped_worker import SteppedWorker
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.app_of_test import AppOfTest
-    from acemq.contrib.django.project import Project
-    from acemq.jobs.stores import JobStore
+lazy from acemq.contrib.django.app_of_test import AppOfTest
+lazy from acemq.contrib.django.project import Project
+lazy from acemq.jobs.stores import JobStore
 
 
 class OffsetClock(MovableClock):

@@ -1,7 +1,5 @@
 """The tables of the jobs, written and read on Django's own connection and in its transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import lru_cache, partial

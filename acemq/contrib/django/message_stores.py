@@ -4,8 +4,6 @@ An `App` is made on import, and a test runner replaces the databases later. So e
 use Django's connection. A relay or an operator has connections of its own, which no test can use.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager

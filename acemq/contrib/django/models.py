@@ -1,13 +1,10 @@
 """Models without tables: they give the admin its entries and permissions. The app lists none of them to other tools."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from django.db import models
 
-if TYPE_CHECKING:
-    from acemq.contrib.django.project import Project
+lazy from acemq.contrib.django.project import Project
 
 
 class _NoRows(models.Manager):

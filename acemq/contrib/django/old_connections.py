@@ -1,7 +1,5 @@
 """A decorator for functions that use Django's database outside of requests, handlers and tasks."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Awaitable, Callable
 from typing import Any, cast

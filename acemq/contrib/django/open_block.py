@@ -1,7 +1,5 @@
 """The `atomic()` block in which a handler runs a step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 

@@ -3,8 +3,6 @@
 In its turn among the apps, acemq would shift the ids that the fixtures of a project give to permissions.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any
 

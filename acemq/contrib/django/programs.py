@@ -1,7 +1,5 @@
 """The `Jobs` of each entry in `TASKS`, for the commands of acemq: `--app acemq.contrib.django.programs:default`."""
 
-from __future__ import annotations
-
 import django
 from django.apps import apps
 

@@ -1,7 +1,5 @@
 """The `Jobs` of a Django project: one for each entry in the setting `TASKS`."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
@@ -21,10 +19,12 @@ from acemq.jobs import BlockingJobs, ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.jobs import JobsOptions, runtime_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
+lazy from acemq.contrib.django.eager import run_at_commit
+lazy from acemq.contrib.django.request_store import RequestStore, without_loop
+lazy from acemq.jobs.stores import JobStore
 
 if TYPE_CHECKING:
     from acemq.contrib.django.declared_tasks import DeclaredTasks
-    from acemq.jobs.stores import JobStore
 
 
 DEFAULT_BACKEND = "default"
@@ -130,8 +130,6 @@ class Project:
             return self._blocking.run(work)
         database = self.store.database
         runtime = runtime_of(self.jobs)
-        from acemq.contrib.django.request_store import RequestStore, without_loop  # `database` has found SQLAlchemy
-
         store = RequestStore(database, self.store.capabilities, runtime.deaths)
         jobs = self.jobs._on_store(cast("JobStore", store), database.clock or runtime.clock)  # pyright: ignore[reportPrivateUsage]
 
@@ -149,8 +147,6 @@ class Project:
     def wrote(self) -> None:
         """Note a change after which a job may be due."""
         if self.is_on("eager"):
-            from acemq.contrib.django.eager import run_at_commit  # That module imports this one.
-
             run_at_commit(self)
 
     def history(self, job_id: str) -> History | None:

@@ -1,7 +1,5 @@
 """Changes a function of Django in place, for tests. A patch of its name would miss the references that exist."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """A job store for the calls of one view: each runs on Django's connection, in the transaction of the view."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import closing
 from functools import partial

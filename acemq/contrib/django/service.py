@@ -1,17 +1,12 @@
 """The `App` of a project, which the setting `ACEMQ_APP` names."""
 
-from __future__ import annotations
-
 from importlib import import_module
-from typing import TYPE_CHECKING
 
 from django.conf import settings
 
 from acemq.app import App
 from acemq.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.app_database import DjangoDatabase
+lazy from acemq.contrib.django.app_database import DjangoDatabase
 
 databases: dict[str, DjangoDatabase] = {}
 """The databases of the imported apps, by alias. `migrate` creates their tables."""

@@ -1,12 +1,10 @@
 """The job store of a Django project."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from django.db import connections
 
@@ -33,9 +31,14 @@ from acemq.jobs.values import (
     Signal,
     Succeed,
 )
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.job_database import DjangoJobDatabase
+lazy from acemq._drivers.sql.borrowed_connection import engine_on
+lazy from acemq.contrib.django.address import driver_connection, url_of
+lazy from acemq.contrib.django.job_database import DjangoJobDatabase
+lazy from acemq.contrib.django.message_stores import DjangoInbox
+lazy from acemq.contrib.django.open_block import AtomicBlock
+lazy from acemq.contrib.django.store_of_test import StoreOfTest
+lazy from acemq.contrib.django.watch import watch_alias
+lazy from acemq.patterns.once.django_work import DjangoWorkSource
 
 _OF_DATABASES = JobStoreCapabilities(
     durable=True,
@@ -88,9 +91,7 @@ class DjangoJobStore:
     @cached_property
     def database(self) -> DjangoJobDatabase:
         with needing_sql():
-            from acemq.contrib.django.job_database import DjangoJobDatabase
-
-        return DjangoJobDatabase(self.alias, **self._table_options)
+            return DjangoJobDatabase(self.alias, **self._table_options)
 
     @property
     def name(self) -> str:
@@ -140,8 +141,6 @@ class DjangoJobStore:
     def watch_connections(self) -> None:
         """Give Django's connections a watch, in a process that runs tasks."""
         if self.is_in_database and not self.is_on_connection_of_test:
-            from acemq.contrib.django.watch import watch_alias
-
             watch_alias(self.alias)
 
     def insert_in_sync(self, within: object, jobs: Sequence[NewJob]) -> list[Inserted]:
@@ -175,9 +174,6 @@ class DjangoJobStore:
         return self.alias if self.other is None else None
 
     def work_source(self) -> object:
-        from acemq.contrib.django.message_stores import DjangoInbox  # These modules need SQLAlchemy.
-        from acemq.patterns.once.django_work import DjangoWorkSource
-
         return DjangoWorkSource(self.alias, cast("Any", DjangoInbox(self.alias)), lambda: None)
 
     def prepare_in_sync(self, within: object) -> None:
@@ -189,8 +185,6 @@ class DjangoJobStore:
     def open_block(self) -> OpenBlock | None:
         if not (self.is_in_database and connections[self.alias].in_atomic_block):
             return None
-        from acemq.contrib.django.open_block import AtomicBlock  # That module needs SQLAlchemy.
-
         return AtomicBlock(self.database, is_in_test=self.is_on_connection_of_test)
 
     def __getattr__(self, name: str) -> Any:
@@ -201,10 +195,6 @@ class DjangoJobStore:
     @contextmanager
     def on_connection_of_test(self, clock: Clock) -> Generator[None]:
         """Within the block, make all calls on this thread's connection, and by this clock."""
-        from acemq._drivers.sql.borrowed_connection import engine_on
-        from acemq.contrib.django.address import driver_connection
-        from acemq.contrib.django.store_of_test import StoreOfTest
-
         if self._of_test is not None:
             raise ConfigurationError("a TaskHarness is open already; use one at a time")
         engine = engine_on(driver_connection(self.database.alias))
@@ -235,9 +225,6 @@ class DjangoJobStore:
     def _make_store(self) -> JobStore:
         if self.other is not None:
             return job_store_at(self.other, **self._table_options) if isinstance(self.other, str) else self.other
-        vendor = self.database.vendor
-        # The import comes after `database`, which reports a missing SQLAlchemy.
-        from acemq.contrib.django.address import url_of
-
+        vendor = self.database.vendor  # `database` reports a missing SQLAlchemy, which `url_of` needs.
         url = self._url or url_of(vendor, self.alias, connections[self.alias].settings_dict)
         return job_store_at(url, create_schema=False, **self._table_options)

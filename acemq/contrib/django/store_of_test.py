@@ -1,7 +1,5 @@
 """The job store on the connection of a test. An eager suite opens one for each task, so that must be cheap."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 import sqlalchemy as sa

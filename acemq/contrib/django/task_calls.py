@@ -1,13 +1,11 @@
 """The functions that a worker calls for the tasks of `django.tasks`: they add its context and its signals."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -31,9 +29,8 @@ from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.task import run_as_task
 from acemq.jobs.worker.settling.failures import decide, is_unreadable
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.once.claim import JobFunction
+lazy from acemq.contrib.django.project import project_of
+lazy from acemq.jobs.worker.once.claim import JobFunction
 
 log = logging.getLogger("acemq")
 
@@ -175,8 +172,6 @@ class AsyncTaskCall(_Call):
 
 
 def _in_child_process(alias: str, module: str, name: str) -> Callable[..., Any]:
-    from acemq.contrib.django.project import project_of  # That module imports this one.
-
     declared = project_of(alias).declared
     import_module(module)
     declared.add_imported([module])

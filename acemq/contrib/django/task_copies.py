@@ -1,7 +1,5 @@
 """The class of the backend's tasks, and copies of tasks, which cannot be changed."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields

@@ -1,8 +1,6 @@
 """The job that follows a dead task of `django.tasks`: it calls `on_death`, and sends a missing `task_finished`."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq.contrib.django.history import History
 from acemq.contrib.django.tasks_api import task_finished
@@ -11,9 +9,7 @@ from acemq.jobs import DeadReason, JobContext, JobRecord, JobState, Task
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import JOB_RETRY
 from acemq.jobs.tasks.task import Call
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.project import Project
+lazy from acemq.contrib.django.project import Project
 
 DEATH_TASK = "acemq.django.on_death"
 _RECEIVERS_OF_DJANGO = 1

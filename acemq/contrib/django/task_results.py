@@ -1,7 +1,5 @@
 """Presents jobs as Django's `TaskResult`."""
 
-from __future__ import annotations
-
 import builtins
 import re
 import sys

@@ -1,7 +1,5 @@
 """The watch of Django's own connections to one database, in a process that runs its handlers or tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sized
 from contextlib import closing, contextmanager, suppress
 from typing import Any

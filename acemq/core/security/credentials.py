@@ -3,8 +3,6 @@
 No text of this file shows a secret: no `repr`, no error, and no error that another one refers to.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Awaitable, Callable

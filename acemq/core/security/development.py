@@ -1,7 +1,5 @@
 """Development certificates, whose key is public: acemq refuses them outside of development."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import os

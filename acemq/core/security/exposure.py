@@ -1,7 +1,5 @@
 """Tells operators about a connection that the network can read or change."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The TLS context for a driver, and errors for refused certificates."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator
 from typing import Any

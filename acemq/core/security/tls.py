@@ -3,8 +3,6 @@
 No `repr` and no error of this file shows a secret.
 """
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address

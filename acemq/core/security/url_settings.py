@@ -1,7 +1,5 @@
 """TLS settings in the query of a URL. Every transport and store reads them here."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

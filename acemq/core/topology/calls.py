@@ -1,7 +1,5 @@
 """Writes a queue as the call that describes it, for the advice of an error."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

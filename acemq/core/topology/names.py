@@ -1,7 +1,5 @@
 """Names of queues and exchanges: checks them, and derives those of retry, dead-letter and parking queues."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 

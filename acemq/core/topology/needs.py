@@ -1,7 +1,5 @@
 """The topics, groups and rights that a service needs on a broker which another team runs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Literal
 

@@ -4,8 +4,6 @@ Names and arguments are those of `fixtures/wire/CONTRACT.md`, sections 2 and 3. 
 with other arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from types import MappingProxyType

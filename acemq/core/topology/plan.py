@@ -1,7 +1,5 @@
 """Differences between a topology and the broker: the result of `declare` and `plan`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

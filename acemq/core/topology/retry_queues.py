@@ -1,7 +1,5 @@
 """Retry queues: where a failed message waits in the broker, as the wire contract names them in section 2."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Routing keys and the patterns of topic exchanges."""
 
-from __future__ import annotations
-
 
 def matches(pattern: str, key: str) -> bool:
     """Whether a topic pattern matches, exactly as RabbitMQ does it.

@@ -1,7 +1,5 @@
 """The topics and groups that stand for a topology, on a broker that has those."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

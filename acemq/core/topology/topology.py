@@ -3,8 +3,6 @@
 The added ones have the names and arguments of `fixtures/wire/CONTRACT.md`, sections 2, 3 and 6.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """An act on many things: preview, slices and result. Its state travels in the address, so any process continues it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -4,8 +4,6 @@ The address of the form has the version that it has shown, and keeps it through 
 the page shows the present one with a box. A tick in that box sends the present version, which overrides the address.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from starlette.exceptions import HTTPException

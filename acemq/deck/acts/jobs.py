@@ -1,7 +1,5 @@
 """Acts on one job, and on the jobs of a filter or of ticked rows."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 from urllib.parse import unquote

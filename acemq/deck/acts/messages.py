@@ -1,7 +1,5 @@
 """Replay, correction and purge of dead-lettered and parked messages."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import Literal

@@ -1,7 +1,5 @@
 """Release and discard of retired outbox records."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from functools import partial
 

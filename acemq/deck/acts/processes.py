@@ -1,7 +1,5 @@
 """Acts that running processes carry out: on their consumers, halted partitions and stopped readers."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from functools import partial
 from urllib.parse import unquote

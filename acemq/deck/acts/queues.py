@@ -1,7 +1,5 @@
 """Acts on job queues and circuit breakers."""
 
-from __future__ import annotations
-
 from starlette.responses import Response
 
 from acemq.deck.acts.conflicts import PresentValue

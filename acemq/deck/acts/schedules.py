@@ -1,7 +1,5 @@
 """Acts on a schedule."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from starlette.responses import Response

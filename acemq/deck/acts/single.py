@@ -1,7 +1,5 @@
 """An act on one thing: its form, and how it is carried out."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from hashlib import blake2b

@@ -4,8 +4,6 @@ The cause of each trouble soon ends, so the operator's next step works.
 `departures.csv` has the flights, and names their source.
 """
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import itertools
@@ -23,6 +21,7 @@ from acemq import App, FatalError, MemoryJobStore, Message, MovableClock, Partit
 from acemq.deck.demo.rebooking import Rebooking
 from acemq.engine.connection import runtime_of
 from acemq.jobs import JobContext, Jobs, Misfire, Overlap, Place
+lazy from acemq.deck.demo.hangar import Hangar, open_database
 
 SECOND = timedelta(seconds=1)
 MINUTE = timedelta(minutes=1)
@@ -84,8 +83,6 @@ class Airline:
             self.app = App("memory://", name="airline", control="all", clock=self.clock)
             self._hangar = None
         else:
-            from acemq.deck.demo.hangar import Hangar, open_database
-
             engine = open_database(folder)
             self.app = App("memory://", database=engine, name="airline", control="all", clock=self.clock)
             self._hangar = Hangar(self.app, engine)

@@ -1,7 +1,5 @@
 """The part of the demo that needs a database: a held key, and retired records of an outbox."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager

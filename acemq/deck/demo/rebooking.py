@@ -1,7 +1,5 @@
 """The demo's workflow: a passenger who has missed a connection gets another flight."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The audit: who has changed what."""
 
-from __future__ import annotations
-
 from starlette.responses import Response
 
 from acemq.deck.visit import PAGE_ROWS, Visit

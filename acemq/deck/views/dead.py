@@ -3,8 +3,6 @@
 Views take turns: a message that one has fetched is hidden from the other. That wait is not the broker's.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext

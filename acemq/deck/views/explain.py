@@ -1,7 +1,5 @@
 """The view of all that an id has caused."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The view of one job queue."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
 

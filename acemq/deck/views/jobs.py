@@ -1,7 +1,5 @@
 """The list of jobs, and one job beside it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from functools import partial

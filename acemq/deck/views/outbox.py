@@ -1,7 +1,5 @@
 """The outbox, and one of its records."""
 
-from __future__ import annotations
-
 from starlette.responses import Response
 
 from acemq.core.envelope import correlation_id_in

@@ -1,7 +1,5 @@
 """The overview: the attention list, then the queues of all kinds."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from starlette.responses import Response

@@ -1,7 +1,5 @@
 """The views of one queue and of one pipeline."""
 
-from __future__ import annotations
-
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 

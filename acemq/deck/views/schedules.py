@@ -1,7 +1,5 @@
 """The list of schedules, and one schedule."""
 
-from __future__ import annotations
-
 from starlette.responses import Response
 
 from acemq.deck.visit import PAGE_ROWS, Visit

@@ -1,7 +1,5 @@
 """The choice of the light or the dark theme, which a cookie keeps."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from starlette.responses import Response

@@ -1,7 +1,5 @@
 """The workers of jobs, the processes that answer, and the circuit breakers."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 No binding is removed automatically: a newer or older build may need it, and a publisher may fail without it.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterable, Iterator
 from datetime import timedelta

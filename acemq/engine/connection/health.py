@@ -1,7 +1,5 @@
 """Health of a connection and its parts. They are checked in parallel, within a time limit, and change nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections import Counter

@@ -1,7 +1,5 @@
 """The dead-letter, parked, retry and delay queues that a connection has seen on the broker, with their declarations."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable

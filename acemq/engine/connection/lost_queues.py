@@ -4,8 +4,6 @@ These queues have no consumer, so a broker's policy may delete them as unused. T
 them takes. A connection that has no such message asks the broker nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 from math import inf
 

@@ -3,8 +3,6 @@
 Only the queues of commands are checked. Any other queue may be read by a program without acemq, or by a nightly script.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Coroutine
 from contextlib import suppress

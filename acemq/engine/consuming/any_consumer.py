@@ -1,7 +1,5 @@
 """The members that every consumer has for its user, for health checks and for the shutdown of its connection."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta

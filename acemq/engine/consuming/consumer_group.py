@@ -1,7 +1,5 @@
 """Several consumers of one queue, started, resized and stopped as one."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from datetime import timedelta

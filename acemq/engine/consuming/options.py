@@ -1,7 +1,5 @@
 """Options of consumers, and their checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Literal, TypedDict

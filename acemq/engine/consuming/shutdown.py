@@ -1,7 +1,5 @@
 """Stops that several callers may ask for, that happen once, and that have a time limit."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Mapping
 from contextvars import copy_context

@@ -1,7 +1,5 @@
 """Lets the thread of a plain function wait for its `async` dependencies."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from concurrent.futures import FIRST_COMPLETED, Future, InvalidStateError, wait

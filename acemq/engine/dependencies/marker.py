@@ -1,7 +1,5 @@
 """`Depends`, which marks a parameter as a dependency, and how to recognise it and that of FastAPI."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Replacements of dependencies, for tests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs a plain dependency of an `async` function in a thread, as FastAPI does, because it may block."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Generator
 from contextlib import ExitStack, closing, contextmanager

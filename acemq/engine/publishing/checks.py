@@ -1,7 +1,5 @@
 """Checks the arguments of a publish for mistakes that no broker would accept."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import AsyncIterable, Collection, Hashable, Iterable, Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Publishes the copy of a delivery whose headers are too large."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from acemq.core import headers as h

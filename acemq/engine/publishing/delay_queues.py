@@ -9,8 +9,6 @@ A message keeps its envelope on this way, so a consumer can recognise a duplicat
 and senders with `interop=True` give each copy a new one.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import msgspec

@@ -5,8 +5,6 @@ Otherwise it passes the scheduler's control queue several times. On brokers that
 delay queues.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import timedelta
 from enum import StrEnum

@@ -1,17 +1,13 @@
 """`Destination`: an object that knows where its payloads go, so that an outbox can send to it."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 import msgspec
 
 from acemq.core.headers import Headers
 from acemq.engine.publishing.options import PublishOptions
 from acemq.engine.publishing.read_back import DeclaredClasses
-
-if TYPE_CHECKING:
-    from acemq.engine.publishing.encoding import Encoder
+lazy from acemq.engine.publishing.encoding import Encoder
 
 
 class MessageAddress(msgspec.Struct, frozen=True):

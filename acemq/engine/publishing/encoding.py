@@ -1,7 +1,5 @@
 """Encodes payloads as messages for the transport, with their headers and options. No I/O."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 from typing import Any

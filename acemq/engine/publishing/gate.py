@@ -3,8 +3,6 @@
 They wait or fail while publishing is paused, the broker is blocked, or their queues are not declared yet.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from enum import StrEnum

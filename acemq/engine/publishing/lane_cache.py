@@ -1,7 +1,5 @@
 """Remembers which queues have priority lanes: those declared here, and those that the broker was asked about."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Asks the broker what a publish with a priority or a delay must know before its check."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Container

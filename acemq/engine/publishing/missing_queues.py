@@ -3,8 +3,6 @@
 "Declare it" is harmful for the name of an ordered queue or a pipeline: sends then succeed, and nothing reads them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Iterable
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Options of a publish."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 from datetime import timedelta

@@ -16,8 +16,6 @@ Each permit is in one of three states: free, used by a publish whose caller stil
 caller has stopped waiting, but the broker may not have answered yet. `_held` counts both used and owed permits.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict, deque
 from collections.abc import Callable

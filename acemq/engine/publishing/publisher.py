@@ -1,7 +1,5 @@
 """`Publisher`: publishes payloads of one class to one destination."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Unpack
 

@@ -4,8 +4,6 @@ An outbox checks each message, because its transaction cannot be taken back late
 checks the values of a plain type only until one has passed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, get_args, get_origin

@@ -1,7 +1,5 @@
 """`Receipt`: the result of a confirmed publish."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import msgspec

@@ -1,7 +1,5 @@
 """Queues and exchanges to which a received message may make this connection publish."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from acemq.core.topology import check_key

@@ -1,7 +1,5 @@
 """Diagnostics: events that an operator should know about. They go to `on_diagnostic` and to the log."""
 
-from __future__ import annotations
-
 import copy
 import logging
 from collections.abc import Callable, Collection

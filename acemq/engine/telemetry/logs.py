@@ -1,7 +1,5 @@
 """Texts for the log: escaped, so that no message or exception can forge a line or control a terminal."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import time

@@ -1,7 +1,5 @@
 """Objects that exist once for each meter provider."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 

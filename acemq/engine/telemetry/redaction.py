@@ -1,7 +1,5 @@
 """Removes secrets from errors before they reach a log, a span, a dead letter or a job store."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Collection, Iterator

@@ -3,8 +3,6 @@
 Most spans are not sampled. Theirs is the path that must be short: they only carry a context on.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext

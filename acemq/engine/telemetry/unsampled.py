@@ -1,7 +1,5 @@
 """Spans in a trace that is not sampled, made without the SDK where its decision is known beforehand."""
 
-from __future__ import annotations
-
 import os
 import re
 from copy import copy

@@ -1,7 +1,5 @@
 """Dead jobs: read, correct, requeue and delete them."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Mapping, Sequence

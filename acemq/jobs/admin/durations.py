@@ -3,8 +3,6 @@
 A record has only the end of its step. The step has begun with its run, or when the work before it had ended.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The life of one job, put together from its record, its attempts and the audit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

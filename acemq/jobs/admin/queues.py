@@ -1,7 +1,5 @@
 """Changes of queues, circuit breakers and waiting jobs. The store audits each change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 from typing import cast

@@ -1,7 +1,5 @@
 """Readers of jobs and their history, of lag, workers and the audit."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 import msgspec

@@ -1,7 +1,5 @@
 """`Jobs.schedules`: read, save, edit, remove and trigger schedules."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace

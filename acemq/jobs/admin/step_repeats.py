@@ -1,7 +1,5 @@
 """Lets a dead workflow repeat a step or wait whose failure is final, because its code has gone on after it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import takewhile
 

@@ -1,7 +1,5 @@
 """A workflow as a timeline, put together from its records and its failed runs."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime

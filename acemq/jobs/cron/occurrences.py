@@ -1,7 +1,5 @@
 """The instants at which a CRON expression is due. Within this module an instant is whole seconds since 1970."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Reads a CRON expression into the days and the times of day that it names."""
 
-from __future__ import annotations
-
 import re
 import sys
 from array import array

@@ -1,7 +1,5 @@
 """What a job stores about the build that it needs: its version, and the note of its wait for that build."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

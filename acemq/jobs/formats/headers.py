@@ -3,8 +3,6 @@
 A damaged option counts as missing. An error here would fail each fetch that meets the job.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from typing import cast

@@ -1,7 +1,5 @@
 """Ids of jobs: UUIDs of version 7, which increase within a process."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -3,8 +3,6 @@
 Both are plain JSON, so that programs without the job's codec can read them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from operator import attrgetter

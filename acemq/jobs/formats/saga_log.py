@@ -3,8 +3,6 @@
 Each entry is a recorded step of the job. Its name has all facts but the result, so a reader needs no codec.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Literal, NamedTuple, cast, get_args

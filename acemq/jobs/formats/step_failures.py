@@ -1,7 +1,5 @@
 """How the stored failure of a run names its step. Texts need no column of their own."""
 
-from __future__ import annotations
-
 import ast
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The schedules that a program declares, and how they replace those in the store."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 from datetime import datetime, timedelta

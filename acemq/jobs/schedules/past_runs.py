@@ -4,8 +4,6 @@ Such a run takes the id that a worker would give the occurrence. The store keeps
 worker that returns make one job between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 

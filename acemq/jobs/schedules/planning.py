@@ -1,7 +1,5 @@
 """Decides which occurrences of a schedule get a job. It needs no store and no clock."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import islice

@@ -5,8 +5,6 @@ once its dependency is deleted, so followers go first. A chain can be longer tha
 therefore gives three short operations, and the search is here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing

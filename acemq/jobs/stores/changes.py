@@ -1,7 +1,5 @@
 """Lets the workers of one process wait for work."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from datetime import timedelta

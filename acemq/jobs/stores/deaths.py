@@ -1,7 +1,5 @@
 """Announces the jobs that a store has buried. Many have no run that could report them: lost jobs, and dependants."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import Protocol
 from weakref import ref

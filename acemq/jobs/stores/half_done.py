@@ -3,8 +3,6 @@
 Stores have an index of faults. By it these sagas are found among any number of dead jobs, and the retention keeps them.
 """
 
-from __future__ import annotations
-
 from acemq.jobs.stores.saga_reasons import is_compensated
 from acemq.jobs.values import DeadReason, FailureText
 

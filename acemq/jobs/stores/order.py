@@ -12,8 +12,6 @@ A job that leaves `waiting` or `locked` is due from then, unless its own due tim
 that due time. A store may leave these changes to its next fetches, if it has recorded them with their cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from acemq.errors import JobRefusedError

@@ -10,12 +10,14 @@ loop at a time, but may close it and open it in another.
 `acemq.testing.conformance.JobStoreConformance` checks a store.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
+
+lazy from sqlalchemy import Connection
+lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+lazy from sqlalchemy.orm import Session
 
 from acemq.jobs.values import (
     Acted,
@@ -62,13 +64,7 @@ from acemq.jobs.values import (
     WorkerRecord,
 )
 from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
-
-if TYPE_CHECKING:
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
-
-    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 
 class JobStore(Protocol):

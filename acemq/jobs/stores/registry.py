@@ -3,20 +3,16 @@
 To add a job store, add a folder beside this file and a row to `JOB_STORES`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 from acemq._util.inspection import implements
 from acemq.errors import CapabilityError, MissingExtraError
-
-if TYPE_CHECKING:
-    from acemq.core.clock import Clock
-    from acemq.core.transport import Transport
-    from acemq.jobs.stores import JobStore
+lazy from acemq.core.clock import Clock
+lazy from acemq.core.transport import Transport
+lazy from acemq.jobs.stores import JobStore
 
 
 class KnownStore(NamedTuple):

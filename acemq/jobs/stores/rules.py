@@ -1,7 +1,5 @@
 """Limits, checks and audit records that all job stores share, so that they accept the same calls."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ The stored reasons are those of version 0.1, which had no sagas. So a shared sto
 marks the type of the error with the true one: `compensated: ConnectionError`.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord

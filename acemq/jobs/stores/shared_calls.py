@@ -1,7 +1,5 @@
 """Lets calls that arrive during a call of the server share the next one, and so its commit."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence

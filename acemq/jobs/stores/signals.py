@@ -8,8 +8,6 @@ gets a name, so a signal and that timeout never both count. Any other wait lists
 queue: a signal that comes after its timeout stays for the next wait.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from itertools import count, takewhile

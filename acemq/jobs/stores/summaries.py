@@ -1,7 +1,5 @@
 """Groups dead jobs into faults, and sums the minutes of a series. Every job store uses these functions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta

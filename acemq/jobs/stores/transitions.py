@@ -4,8 +4,6 @@ The functions are pure. The stores in memory and in a database only read their i
 of the Redis store follows the same rules, and names these functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Literal

@@ -1,7 +1,5 @@
 """What to write instead of the words of Celery, Dramatiq and Huey, for the errors that refuse them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 _DEDUPE = "task.options(dedupe=acemq.jobs.Dedupe('key', until=acemq.jobs.Until.DONE))"

@@ -1,7 +1,5 @@
 """The arguments of a task: bound to its signature, encoded by parameter name, and decoded by its annotations."""
 
-from __future__ import annotations
-
 import base64
 import inspect
 import typing

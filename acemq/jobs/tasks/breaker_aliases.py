@@ -1,7 +1,5 @@
 """Keeps the circuit breakers of a renamed task alike. A store has one for each name that jobs are stored under."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from acemq.jobs.limits import CREATED_BY_LIMIT

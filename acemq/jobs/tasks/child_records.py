@@ -1,7 +1,5 @@
 """The forms in which a workflow records its children. Workers write them, and the timeline reads them too."""
 
-from __future__ import annotations
-
 import zlib
 from base64 import b85decode, b85encode
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`JobContext`: the running job, as its handler and the middlewares see it."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -14,6 +12,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast, overload
 
 from msgspec import UNSET
+lazy from sqlalchemy import Connection
+lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+lazy from sqlalchemy.orm import Session
 
 from acemq._util.checks import check_kind
 from acemq._util.inspection import is_async, signature_of
@@ -25,13 +26,9 @@ from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
 from acemq.jobs.tasks.once import once_of
 from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, JobRecord, Progress
+lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 if TYPE_CHECKING:
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
-
-    from acemq.jobs.tasks.enqueueing import JobHandle
     from acemq.jobs.tasks.task import Task
 
 

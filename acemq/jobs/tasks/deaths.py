@@ -1,7 +1,5 @@
 """Reports dead jobs, whether their own run or the store has decided that."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from acemq.engine.telemetry import JOB_DEAD, Diagnostic, Reporter

@@ -1,7 +1,5 @@
 """Stores calls of tasks as jobs."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
@@ -44,9 +42,7 @@ from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
-
-if TYPE_CHECKING:
-    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 type HeaderSource = Callable[[], Mapping[str, str | None]]
 """Returns headers for the jobs that are being enqueued."""

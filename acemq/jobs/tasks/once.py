@@ -1,20 +1,15 @@
 """How jobs recognise a function under `once`, and how its enqueues and signals find its transaction."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 from acemq._util.annotations import layers_of
 from acemq.errors import FatalError
 from acemq.jobs.tasks.store_loop import StoreLoop
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.once.function import OnceInJobs
-
+lazy from acemq.jobs.worker.once.function import OnceInJobs
 
 ONCE_ATTRIBUTE = "acemq_once_in_jobs"
 

@@ -1,7 +1,5 @@
 """The arguments of stored jobs for operators: decoded and redacted to be shown, checked when they are edited."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any

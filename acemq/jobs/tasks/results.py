@@ -1,7 +1,5 @@
 """Return values of tasks and steps: encoded by the codec, and decoded by the function's return annotation."""
 
-from __future__ import annotations
-
 import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine

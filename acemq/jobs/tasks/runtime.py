@@ -1,14 +1,12 @@
 """The state that all parts of one `Jobs` share."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 from weakref import WeakSet
 
 from acemq._util.aio import Portal
@@ -31,10 +29,7 @@ from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
 from acemq.jobs.tasks.telemetry import JobTelemetry
 from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
-
-if TYPE_CHECKING:
-    from acemq.jobs.tasks.enqueueing import JobHandle
-
+lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""

@@ -1,7 +1,5 @@
 """Signals on their way to a job, and the waits of a job as operators read them."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from datetime import datetime
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """`JobSnooze`: the outcome with which a handler puts its job off."""
 
-from __future__ import annotations
-
 import logging
 
 from acemq.core.ack import Ack, Verdict

@@ -1,7 +1,5 @@
 """Calls of a store that may be away."""
 
-from __future__ import annotations
-
 import logging
 import random
 from collections.abc import Awaitable, Callable

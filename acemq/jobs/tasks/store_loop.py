@@ -4,8 +4,6 @@ The store opens in the loop of its first caller, and closes when that loop ends.
 their loop, and hold it there until it is closed. Callers with no loop, or short-lived ones, get a background loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import threading

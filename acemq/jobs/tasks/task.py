@@ -1,7 +1,5 @@
 """Tasks: functions that jobs call by name."""
 
-from __future__ import annotations
-
 import copy
 import inspect
 import logging
@@ -55,11 +53,8 @@ from acemq.jobs.tasks.context import DirectCall, JobContext
 from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
 from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Breaker, Dedupe, FetchedJob, KeptResult, NewJob, RateLimit
-
-if TYPE_CHECKING:
-    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
-    from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
-
+lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 
 _NO_DELAY = timedelta()
 

@@ -1,7 +1,5 @@
 """Metrics, spans and trace headers of jobs. Without an OpenTelemetry SDK nothing is computed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, nullcontext

@@ -1,10 +1,8 @@
 """Tracked messages: each becomes a job, whose id follows from the task and the message."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq.core.ack import Ack
 from acemq.core.message import Message
@@ -12,10 +10,8 @@ from acemq.engine.telemetry import one_line
 from acemq.errors import EncodeError, JobRefusedError, StoreError, TaskDefinitionError
 from acemq.jobs.limits import CREATED_BY_LIMIT, cut
 from acemq.jobs.tasks.store_calls import Outages
-
-if TYPE_CHECKING:
-    from acemq.jobs.tasks.enqueueing import Enqueuer
-    from acemq.jobs.tasks.task import Task
+lazy from acemq.jobs.tasks.enqueueing import Enqueuer
+lazy from acemq.jobs.tasks.task import Task
 
 type TrackingHandler = Callable[[Message[Any]], Awaitable[Ack]]
 

@@ -1,7 +1,5 @@
 """A job on its way into a store, and its states there."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The lag of a queue."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 import msgspec

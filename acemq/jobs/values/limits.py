@@ -1,7 +1,5 @@
 """Rate limits, circuit breakers, retention, and the capabilities of a store."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Literal
 

@@ -1,7 +1,5 @@
 """The records that operators read, and their requests for changes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum

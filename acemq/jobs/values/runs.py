@@ -1,7 +1,5 @@
 """The values with which a worker fetches, starts and settles jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Literal

@@ -1,7 +1,5 @@
 """Schedules and their occurrences."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The state that the parts of one worker share."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Sequence

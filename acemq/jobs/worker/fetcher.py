@@ -18,8 +18,6 @@ The fetcher takes the same path if it cannot use a response with started jobs. T
 than it asked for, if the response is later than one heartbeat interval, or if one of the jobs cannot run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

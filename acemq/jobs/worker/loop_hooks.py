@@ -1,7 +1,5 @@
 """The methods of the event loop that a worker wraps while it runs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack

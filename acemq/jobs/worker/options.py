@@ -1,7 +1,5 @@
 """Options of a worker."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Literal, TypedDict, Unpack

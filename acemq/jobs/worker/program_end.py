@@ -1,7 +1,5 @@
 """Drains the workers that still run in background threads when the program ends."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import os

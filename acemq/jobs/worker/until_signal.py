@@ -1,7 +1,5 @@
 """Runs a worker until the process is told to stop."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """An entry of the attention list, and its next step."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 from typing import Literal

@@ -3,8 +3,6 @@
 Only retries count as failures here. A job that has ended is either no failure, or has an entry as a dead job.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping

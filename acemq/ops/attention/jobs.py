@@ -1,7 +1,5 @@
 """Entries about dead jobs, job queues and circuit breakers. Each read is bounded, however many jobs have ended."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Entries about jobs that wait for a build that can do them. Workers name some of them in the audit."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from acemq.core.builds import AWAITS_BUILD

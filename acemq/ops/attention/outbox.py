@@ -1,7 +1,5 @@
 """Entries about an outbox."""
 
-from __future__ import annotations
-
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.base.sources import NamedOutbox
 from acemq.ops.base.trend import Trend

@@ -1,7 +1,5 @@
 """Reads the attention list from all sources."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Entries about schedules that no worker runs, and about missed occurrences."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Entries about jobs whose recorded waits do not fit the deployed code. A worker names each one in the audit."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from acemq.jobs.stores import JobStore

@@ -1,10 +1,7 @@
 """Audit of acts outside the job store: on messages, outbox records and consumers."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import run_to_end
 from acemq._util.inspection import implements
@@ -12,9 +9,8 @@ from acemq._util.urls import without_secrets
 from acemq.engine.telemetry import one_line, text_of
 from acemq.jobs.stores import ActRecorder
 from acemq.jobs.values import Acted, Actor
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.jobs import opened_store
 
 log = logging.getLogger("acemq.audit")
 
@@ -45,8 +41,6 @@ async def audit_act(
 
 
 async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> bool:
-    from acemq.jobs.jobs import opened_store  # Commands without a job store do not need it.
-
     try:
         async with asyncio.timeout(RECORD_SECONDS):
             if implements(store := await opened_store(jobs), ActRecorder):

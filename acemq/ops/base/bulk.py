@@ -1,7 +1,5 @@
 """The parts that all bulk acts share: the preview, the scope that it fixes, and the count of the changes."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Splits a Protobuf body into its fields without its class, so it also finds those that a service's class lacks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from importlib import import_module
 from typing import Any

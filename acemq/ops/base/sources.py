@@ -1,7 +1,5 @@
 """The sources of `overview` and `explain`. They are read at the same time, and one that fails does not hide another."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar

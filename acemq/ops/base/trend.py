@@ -1,7 +1,5 @@
 """The recent runs of a queue, minute by minute. Jobs and messages are judged by the same numbers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import zip_longest
 

@@ -1,7 +1,5 @@
 """Makes an explanation of what the sources have found. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The part of a history that the claims of `once` and `idempotency=` know."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from datetime import timedelta
@@ -11,10 +9,10 @@ import msgspec
 
 from acemq.ops.base.sources import Sources, reason_of
 from acemq.ops.explain.history import SourceResult
+lazy from acemq.app.program import Program
+lazy from acemq.stores.sql import DbIdempotencyStore
 
 if TYPE_CHECKING:
-    from acemq.app.program import Program
-    from acemq.stores.sql import DbIdempotencyStore
     from acemq.stores.sql.claim_rows import StoredClaim
 
 
@@ -38,8 +36,6 @@ def _inbox_beside(outbox: object) -> list[DbIdempotencyStore]:
     """Return the default table in the database of an outbox, if that has one."""
     if (location := getattr(outbox, "location", None)) is None or location.engine is None:
         return []
-    from acemq.stores.sql import DbIdempotencyStore  # SQLAlchemy is optional.
-
     return [DbIdempotencyStore(location.engine, schema=location.schema)]
 
 

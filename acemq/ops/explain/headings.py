@@ -1,7 +1,5 @@
 """The answer of an explanation in two sentences."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import UTC, datetime

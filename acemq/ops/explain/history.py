@@ -1,7 +1,5 @@
 """The values of which an explanation consists."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal

@@ -1,7 +1,5 @@
 """A message as one source has it."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Literal
 

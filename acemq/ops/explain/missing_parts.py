@@ -3,8 +3,6 @@
 Only its outbox record links a message to its cause. A claim outlives that record, and a tree of claims looks done.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from acemq.control.messages import plain

@@ -1,7 +1,5 @@
 """The part of a history that an outbox knows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 

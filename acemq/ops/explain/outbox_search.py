@@ -5,8 +5,6 @@ windows, and keeps what it has found when its time is over. The effects of a mes
 soon. So the search goes forward from the record of an id. For any other text, it goes back from the newest record.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Collection, Iterable
 from datetime import timedelta

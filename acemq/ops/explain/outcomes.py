@@ -4,8 +4,6 @@ A row that needs an operator counts first. Then the claim counts, if it is that 
 means "not yet" only where the handler would have left one that is still kept.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING

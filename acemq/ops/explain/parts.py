@@ -1,7 +1,5 @@
 """The tree of an explanation. The command line, its JSON and the Deck all draw these values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Literal

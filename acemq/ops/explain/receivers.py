@@ -1,9 +1,7 @@
 """What each `App` and the running processes tell of the queues that a message can reach, and of their handlers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 from acemq.core import headers as h
 from acemq.core.headers import Headers
@@ -15,10 +13,8 @@ from acemq.ops.base.sources import Sources
 from acemq.ops.messages.queues import consumed_queues
 from acemq.ops.processes.control import Processes
 from acemq.patterns.base.partition_keys import key_hash_in
-
-if TYPE_CHECKING:
-    from acemq.app.parts import Input
-    from acemq.patterns.once.handler import Claiming, Once
+lazy from acemq.app.parts import Input
+lazy from acemq.patterns.once.handler import Claiming, Once
 
 
 class Receivers:

@@ -3,8 +3,6 @@
 Each stage ends in all services before the next one begins, because it looks for the ids that any of them has found.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The queues that each message reaches: one, those of its subscribers, or those of its steps. No I/O."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import datetime

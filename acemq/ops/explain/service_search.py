@@ -1,7 +1,5 @@
 """Asks the sources of one service, and keeps what they have found."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection
 from datetime import timedelta

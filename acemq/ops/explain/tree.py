@@ -1,7 +1,5 @@
 """Joins the messages and the jobs to a tree, by their causation and correlation ids. No I/O."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime

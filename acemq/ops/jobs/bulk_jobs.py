@@ -1,7 +1,5 @@
 """Cancelling, requeueing and purging the jobs of a filter. The store audits each change."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing

@@ -1,7 +1,5 @@
 """Gives an operator the arguments of a job as JSON, and takes them back after the edit."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any

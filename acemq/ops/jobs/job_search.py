@@ -1,7 +1,5 @@
 """Finds jobs by what no store can select: that they retry, or an argument. Each search looks at a bounded number."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, cast

@@ -1,7 +1,5 @@
 """Reading and repairing jobs and their queues, where that takes more than one call of `Jobs`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Finds the jobs whose ends or results unfinished jobs may still ask for, so that a deletion can spare them."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 

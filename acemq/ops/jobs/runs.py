@@ -1,7 +1,5 @@
 """Sums of the runs of jobs, from the series that every store keeps."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta

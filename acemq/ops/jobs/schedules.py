@@ -1,7 +1,5 @@
 """Reading and changing schedules, where that takes more than one call of `Jobs.schedules`."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from typing import NamedTuple

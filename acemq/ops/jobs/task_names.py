@@ -1,7 +1,5 @@
 """The names of tasks from which an operator can choose."""
 
-from __future__ import annotations
-
 from acemq.jobs import JobFilter, Jobs, Place
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.stores.rules import PAGE_LIMIT

@@ -1,7 +1,5 @@
 """Workflows for operators: the rows of a long timeline, and the repeat of a step in many jobs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -1,10 +1,8 @@
 """Reads and writes the body of a dead letter with the codec and the class of its handler."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -15,10 +13,8 @@ from acemq.errors import ConfigurationError, DecodeError, EncodeError, HandlerTy
 from acemq.ops.base.wording import quoted
 from acemq.ops.messages.dead_letters import DeadLetter
 from acemq.ops.messages.edits import keeping_marks, new_unknown_fields
-
-if TYPE_CHECKING:
-    from acemq.app.parts import Input
-    from acemq.app.program import Program
+lazy from acemq.app.parts import Input
+lazy from acemq.app.program import Program
 
 _JSON = "application/json"
 MAX_JSON_BYTES = 512 * 1024 * 1024

@@ -1,12 +1,10 @@
 """Previews of acts on dead-lettered and parked messages, and these acts. All read as a replay does."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import msgspec
 from msgspec.structs import force_setattr
@@ -34,9 +32,7 @@ from acemq.patterns.replay import (
     target_of,
 )
 from acemq.patterns.replay.run import ReplayRun
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
 
 MESSAGES_PER_CALL = 100
 SKIP_REASONS = {"not_reached": f"{looks.HIDDEN}, or {MAX_SEARCHED_MESSAGES:,} others lie before them; look again"}

@@ -1,7 +1,5 @@
 """Dead-lettered and parked messages: reading them without removing them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta

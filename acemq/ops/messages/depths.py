@@ -1,7 +1,5 @@
 """Counts many queues at the same time, each with its dead-letter queue and its parked messages."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from weakref import WeakKeyDictionary

@@ -3,8 +3,6 @@
 acemq shows JSON without the marks of unset fields (`acemq.codec.unset_fields`), and an editor would not keep them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from itertools import islice

@@ -1,7 +1,5 @@
 """A body in one line, and the key of a message, by which an operator recognises it. Nothing is decrypted."""
 
-from __future__ import annotations
-
 import codecs
 from contextlib import suppress
 

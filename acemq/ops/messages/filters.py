@@ -1,7 +1,5 @@
 """Filters of messages as text: `error~timeout`, `how!=parked`, `header.x-tenant=acme`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

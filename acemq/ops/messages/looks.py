@@ -3,8 +3,6 @@
 A look holds what it has fetched until it ends. So a queue that seems drained may only be held by another process.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Depths of queues, of their dead-letter queues and of their parked messages."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Iterable, Sequence
 

@@ -4,8 +4,6 @@ An id does not name one message: its duplicate has it too, and so has the messag
 a fingerprint of the body and the failure, which is the same in each process and needs no position in the queue.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

@@ -1,11 +1,8 @@
 """Replay of dead-lettered and parked messages, with a preview."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -25,9 +22,7 @@ from acemq.patterns.replay import (
     target_of,
 )
 from acemq.patterns.replay.run import ReplayRun
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
 
 
 class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):

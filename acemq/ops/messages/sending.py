@@ -1,8 +1,6 @@
 """Sends one message with a JSON payload to what a name means: a queue, an ordered queue or a pipeline."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -18,10 +16,8 @@ from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.queue import OrderedQueue
 from acemq.patterns.ordered.topics import as_on_its_broker
 from acemq.patterns.pipeline import Pipeline
-
-if TYPE_CHECKING:
-    from acemq.app.patterns import PatternPart
-    from acemq.app.program import Program
+lazy from acemq.app.patterns import PatternPart
+lazy from acemq.app.program import Program
 
 JSON = "application/json"
 
@@ -110,8 +106,6 @@ async def _send_ordered(
 def pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | None:
     if program is None:
         return None
-    from acemq.app.patterns import PatternPart  # Most commands do not need it.
-
     parts: list[Any] = [part for part in program.parts if isinstance(part, PatternPart)]
     patterns = (part for part in parts if isinstance(part.described, Ordered | Pipeline))
     return next((part for part in patterns if part.described.name == name), None)

@@ -1,7 +1,5 @@
 """The survey of a broker: the processes that answer, and the depths of all queues that any source names."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Coroutine, Iterable

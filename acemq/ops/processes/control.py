@@ -3,15 +3,12 @@
 A process answers if `control=` is on. RabbitMQ and SQS cannot tell how many there are, so each call waits for answers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from secrets import token_hex
-from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -41,10 +38,7 @@ from acemq.jobs.values import Acted, Actor
 from acemq.ops.base.audit import audit_act
 from acemq.patterns.ordered.samples import PartitionLoad
 from acemq.stores import check_offset
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
-
+lazy from acemq.jobs import Jobs
 
 ANSWER_WAIT = timedelta(seconds=2)
 NO_ANSWER_TEXT = (

@@ -1,11 +1,8 @@
 """The held keys of ordered queues: as running processes report them, and from the table where none does."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -17,10 +14,8 @@ from acemq.ops.base.wording import counted, quoted
 from acemq.ops.processes.control import Processes
 from acemq.patterns.ordered.partition import HeldKey
 from acemq.stores.held import StoredKey
-
-if TYPE_CHECKING:
-    from acemq.app.program import Program
-    from acemq.stores.sql.held import DbHeldStore
+lazy from acemq.app.program import Program
+lazy from acemq.stores.sql.held import DbHeldStore
 
 
 class HeldKeys(msgspec.Struct, frozen=True):

@@ -1,7 +1,5 @@
 """Says why a partition is late, and what helps. Another consumer does not, because a partition has only one."""
 
-from __future__ import annotations
-
 from acemq.ops.base.wording import quoted
 from acemq.patterns.ordered.samples import PartitionLoad
 

@@ -1,7 +1,5 @@
 """The activity that the consumers of a queue report, summed over all processes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import timedelta
 

@@ -4,8 +4,6 @@ The status of a process has no body, because each client of the broker can read 
 held keys, or from the outbox. Before a skip, the process that has the message is asked for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads the health of another process over HTTP. Only the process of a stalled consumer knows what that waits for."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Finds the objects that an interrupted or failed `topology apply` has created."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

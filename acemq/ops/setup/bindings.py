@@ -1,17 +1,11 @@
 """Removes a binding for an operator."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from acemq.core.topology import Topology
 from acemq.core.transport import Unbinding
 from acemq.engine.connection import Connection, runtime_of
 from acemq.jobs.values import Acted, Actor
 from acemq.ops.base.audit import audit_act
-
-if TYPE_CHECKING:
-    from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs
 
 
 async def unbind(

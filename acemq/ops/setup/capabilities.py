@@ -1,7 +1,5 @@
 """Capabilities of a transport as text: one table for the documentation and the command line."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 

@@ -1,10 +1,10 @@
 """Reaches a database for an operator: no file is created by mistake, and no error of a driver escapes."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
+
+lazy from sqlalchemy.exc import DBAPIError
 
 from acemq._util.urls import read_scheme, without_secrets
 from acemq.core.security import redact_user
@@ -12,6 +12,7 @@ from acemq.core.transport import TransportError
 from acemq.core.transport_registry import TRANSPORTS, is_database
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError
 from acemq.jobs.stores.registry import needing_sql
+lazy from acemq._drivers.sql.errors import advice_for
 
 _KNOWN_SCHEMES = "postgresql://, mariadb://, mysql:// or sqlite:///"
 
@@ -36,10 +37,6 @@ def check_database_url(url: str, *, may_be_new: bool = False) -> None:
 @contextmanager
 def reaching(endpoint: str, seconds: float) -> Generator[None]:
     """Raise `ConnectionFailedError` if the database does not answer within its time limit, or refuses the work."""
-    from sqlalchemy.exc import DBAPIError
-
-    from acemq._drivers.sql.errors import advice_for
-
     try:
         yield
     except TimeoutError:

@@ -1,7 +1,5 @@
 """Checks of a URL and of the broker behind it. They create nothing and publish nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -1,9 +1,7 @@
 """The plan of a topology, with all that a running service needs on a broker which another team runs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from acemq._util.inspection import implements
 from acemq.control.messages import private_queue
@@ -14,9 +12,7 @@ from acemq.engine.connection import runtime_of
 from acemq.errors import AuthenticationError
 from acemq.mq import AceMQ
 from acemq.ops.messages.queues import consumed_queues
-
-if TYPE_CHECKING:
-    from acemq.app.parts import Part
+lazy from acemq.app.parts import Part
 
 
 class PlanWithNeeds(NamedTuple):

@@ -1,7 +1,5 @@
 """Finds the poolers before databases. Behind one, acemq cannot free the locks of a frozen worker."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from contextlib import nullcontext, suppress

@@ -3,8 +3,6 @@
 That copies rows, but no sequences. New rows then get lower numbers than waiting ones, and so pass them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The tables that a program uses for its messages and stores: finds, creates, prints and checks them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md section 5.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from contextlib import suppress

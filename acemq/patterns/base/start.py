@@ -1,7 +1,5 @@
 """`From`: where a reader of a stream starts."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import msgspec

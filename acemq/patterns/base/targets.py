@@ -4,8 +4,6 @@ A pattern declares or verifies its queues when it first sends. A transaction can
 the broker is away. So the record names its kind of destination in a header, and the relay does it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import logging

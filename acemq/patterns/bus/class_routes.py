@@ -1,7 +1,5 @@
 """Routes: one table from payload classes to queues, exchanges, routing keys and message types."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from threading import Lock

@@ -1,7 +1,5 @@
 """Chooses the session of a run, and finds the inbox and the outbox in the database of that session."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property

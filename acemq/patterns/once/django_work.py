@@ -1,7 +1,5 @@
 """The transaction of a run in Django: one `atomic()` block, on the connection of the handler's thread."""
 
-from __future__ import annotations
-
 import logging
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The keys under which `once` claims a message."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes the notice of a failure to the outbox, in the transaction that stores the refusal."""
 
-from __future__ import annotations
-
 import logging
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Refuses the writes and sends of a run that are not part of its transaction. Every attempt would make them again."""
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Tells an outage of the database from a failure of the handler."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from sqlalchemy import exc

@@ -1,7 +1,5 @@
 """Recognises a send with which a handler returns its own message to its queue."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Watches the transaction that holds a claim, so that it is committed at the right time, and is known to be."""
 
-from __future__ import annotations
-
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransactionOrigin
 

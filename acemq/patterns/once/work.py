@@ -1,7 +1,5 @@
 """What a run needs of its transaction. `session_work.py` and `django_work.py` implement it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Protocol, Self

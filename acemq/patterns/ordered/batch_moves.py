@@ -7,8 +7,6 @@ A copy whose predecessor is missing is not always behind a gap: that message may
 can tell. So such a copy waits for the partition's deliveries, and is dropped only after its original has arrived.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import pairwise, takewhile
 from zlib import crc32

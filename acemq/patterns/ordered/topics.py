@@ -8,9 +8,7 @@
 In memory, the number of partitions is not checked.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -18,9 +16,7 @@ from acemq._util.inspection import implements
 from acemq.core.transport import DividesTopics
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.connection import runtime_of
-
-if TYPE_CHECKING:
-    from acemq.patterns.ordered.builder import Ordered
+lazy from acemq.patterns.ordered.builder import Ordered
 
 
 def writes_its_topic(described: Ordered[Any]) -> bool:

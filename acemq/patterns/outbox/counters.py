@@ -1,7 +1,5 @@
 """The numbers that a relay gives to its program."""
 
-from __future__ import annotations
-
 import msgspec
 
 

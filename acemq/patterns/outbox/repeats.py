@@ -1,7 +1,5 @@
 """Tells a repeated send from other work under the same id, where the store cannot, as the body is opaque."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -7,8 +7,6 @@ While others keep passing a suspect, its timeouts are no outage of the destinati
 attempt, because an unreliable broker also makes suspects of healthy records. Only an operator gives it up.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta

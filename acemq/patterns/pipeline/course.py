@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md sections 3, 4 and 13.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping, Sequence
 from enum import StrEnum
 from typing import Any

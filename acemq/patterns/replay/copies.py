@@ -1,7 +1,5 @@
 """The copy that a replay publishes, and the headers that tell of earlier replays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Groups the messages of a dead-letter queue into faults, by the rule of `acemq.core.faults`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from copy import deepcopy

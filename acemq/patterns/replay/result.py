@@ -1,7 +1,5 @@
 """The result of a replay, and its targets as text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 from enum import StrEnum

@@ -3,8 +3,6 @@
 RabbitMQ refuses no offset. It moves one that is gone to the first entry, and waits for one that is yet to come.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager

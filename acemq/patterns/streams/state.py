@@ -1,7 +1,5 @@
 """State of a reader: its counters, and the entry at which it has stopped."""
 
-from __future__ import annotations
-
 import shlex
 from datetime import datetime
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """The default clock of the stores in memory. A program makes its stores before a test makes its harness."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from datetime import datetime

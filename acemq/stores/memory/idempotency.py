@@ -1,7 +1,5 @@
 """Idempotency claims in the memory of one process."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from datetime import timedelta
 

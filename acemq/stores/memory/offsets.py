@@ -1,7 +1,5 @@
 """Offsets of a stream reader in a dict."""
 
-from __future__ import annotations
-
 from acemq.stores import check_offset
 
 

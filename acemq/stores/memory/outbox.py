@@ -1,11 +1,10 @@
 """An outbox in the memory of one process."""
 
-from __future__ import annotations
-
 import itertools
 import warnings
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
+lazy import asyncio
 
 import msgspec
 from msgspec.structs import replace
@@ -99,8 +98,6 @@ class MemoryOutboxStore:
         return True
 
     async def listen(self, wake: Callable[[], None], /) -> None:
-        import asyncio
-
         self._listeners.append(wake)
         try:
             await asyncio.Event().wait()

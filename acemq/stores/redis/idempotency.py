@@ -1,7 +1,5 @@
 """Idempotency claims in Redis."""
 
-from __future__ import annotations
-
 import os
 from datetime import timedelta
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The base of the stores in Redis: their options, the prefix of their keys, and their connections."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from datetime import timedelta

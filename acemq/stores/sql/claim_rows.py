@@ -1,7 +1,5 @@
 """Reads claims for an operator, without taking or locking them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import datetime
 from typing import Any, Literal

@@ -12,8 +12,6 @@ Any process deletes a row that has ended `MAX_WAIT` ago. A queue that stands sti
 after it goes on, it keeps the rows of its last day, because other processes may still hold the front of its backlog.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from datetime import timedelta

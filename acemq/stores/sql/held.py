@@ -1,7 +1,5 @@
 """The messages of held keys, in a table beside the claims of `once`. See `acemq.patterns.ordered.held`."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Idempotency claims in a table: with a lease beside the work, or within the transaction of the work."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from datetime import timedelta

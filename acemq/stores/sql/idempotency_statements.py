@@ -1,7 +1,5 @@
 """SQL statements of `DbIdempotencyStore`, and the meaning of their errors."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Generator

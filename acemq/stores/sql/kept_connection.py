@@ -1,7 +1,5 @@
 """Keeps a connection to PostgreSQL between the calls of a store. Taking one from a pool costs as much as a fetch."""
 
-from __future__ import annotations
-
 import time
 from typing import NamedTuple
 

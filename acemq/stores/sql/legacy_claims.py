@@ -5,8 +5,6 @@ The first release wrote `{id}`. Up to 0.1, a pipeline's step wrote `{step}:{id}`
 claim does not name its queue, so it counts for all.
 """
 
-from __future__ import annotations
-
 import time
 from math import inf
 

@@ -1,7 +1,5 @@
 """Offsets of stream readers in a table."""
 
-from __future__ import annotations
-
 import secrets
 
 from sqlalchemy import Connection, Engine, TextClause, text

@@ -5,8 +5,6 @@ table. A relay or a worker nearly always has. So at its first write, a transacti
 writer, and goes on if its reads still give the same rows.
 """
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The engine of a store: that of the application, or its own for a URL."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import sqlalchemy as sa

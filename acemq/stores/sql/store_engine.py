@@ -1,8 +1,6 @@
 """Runs the statements of a store: in short transactions of its own, or in a transaction of the caller, which it never
 ends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext

@@ -1,7 +1,5 @@
 """Base class of the stores that have one table, which is defined alike for every database."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from sqlalchemy import Connection, MetaData, Table

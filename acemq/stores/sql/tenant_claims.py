@@ -3,8 +3,6 @@
 A claim in a caller's transaction goes to the copy that the caller sees. So two tenants may use the same message id.
 """
 
-from __future__ import annotations
-
 from sqlalchemy import Connection, Table, inspect
 
 from acemq.stores.sql.idempotency_statements import IdempotencyStatements

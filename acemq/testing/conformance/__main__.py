@@ -1,7 +1,5 @@
 """`python -m acemq.testing.conformance table *.json`: print reports as one table."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

@@ -1,7 +1,5 @@
 """Group C: bodies, headers, sizes."""
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Group K: cancellation and disposal."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Awaitable

@@ -1,7 +1,5 @@
 """Group R: what a transport does and says while it cannot connect, or connects unsafely."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

@@ -1,7 +1,5 @@
 """Group L: depth and purge."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -3,8 +3,6 @@
 A cell counts as shown only if all scenarios of its row that apply to the transport have passed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Hooks of a suite: the author of a transport supplies its factory, and what only its broker can do."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import AbstractAsyncContextManager
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Group H: leases."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

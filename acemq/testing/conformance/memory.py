@@ -1,7 +1,5 @@
 """The suite on the memory transport. The controls of its broker supply the faults."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any, ClassVar, get_args
 

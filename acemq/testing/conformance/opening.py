@@ -1,7 +1,5 @@
 """Groups A and P: opening with and without a broker, state, closing."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

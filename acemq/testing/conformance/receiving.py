@@ -1,7 +1,5 @@
 """Group F: receiving and back-pressure."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

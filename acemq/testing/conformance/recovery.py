@@ -1,7 +1,5 @@
 """Group J: losing the connection."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import time

@@ -1,7 +1,5 @@
 """Report of a run: a JSON and a Markdown file for each transport, and lines at the end of the run."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

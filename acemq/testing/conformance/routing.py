@@ -1,7 +1,5 @@
 """Group E: routing."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Runs one scenario in an event loop of its own and returns its result."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import io

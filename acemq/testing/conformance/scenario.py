@@ -1,18 +1,14 @@
 """Scenarios: their ids, and the capabilities that they need."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
 from _acemq_pytest import KEY
 from acemq.core.transport import Capabilities
-
-if TYPE_CHECKING:
-    from acemq.testing.conformance.runner import ScenarioResult
-    from acemq.testing.conformance.workbench import Workbench
+lazy from acemq.testing.conformance.runner import ScenarioResult, run_scenario
+lazy from acemq.testing.conformance.workbench import Workbench
 
 IS_DECLARED: dict[str, Callable[[Capabilities], object]] = {
     "durable": lambda can: can.durable,
@@ -86,8 +82,6 @@ def scenario(id: str, title: str, *needs: str, small: bool = False) -> Callable[
         IS_DECLARED[need]  # a KeyError here is a misspelt capability
 
     def run(suite: Any, this: Scenario, body: Body) -> ScenarioResult:
-        from acemq.testing.conformance.runner import run_scenario
-
         return run_scenario(suite, this, body)
 
     return lambda body: as_test(Scenario(id, title, needs, small), body, run)

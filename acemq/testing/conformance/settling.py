@@ -1,7 +1,5 @@
 """Group G: settling."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from datetime import timedelta

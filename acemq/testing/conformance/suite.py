@@ -1,7 +1,5 @@
 """The suites: one with all scenarios, and a small one for simple transports."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from acemq.testing.conformance.bodies import BodyScenarios

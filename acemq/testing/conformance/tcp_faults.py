@@ -3,8 +3,6 @@
 The proxy runs in a thread, so that it does not depend on the event loops of the scenarios.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Time limits of the scenarios, and waiting for a condition."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os

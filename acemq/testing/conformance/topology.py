@@ -1,7 +1,5 @@
 """Group D: topology."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Group M: publishing in a transaction of the caller."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 from datetime import timedelta
 

@@ -8,8 +8,6 @@ Of an existing queue, only the attributes that the topology names are compared: 
 everything. A `.dlq` or `.parked` that acemq creates gets the KMS key of its queue.
 """
 
-from __future__ import annotations
-
 from acemq.core.transport import Transport
 
 from .options import read_url

@@ -1,7 +1,5 @@
 """Translates the options of a queue into attributes of SQS, and compares them with those of an existing queue."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from math import ceil

@@ -1,7 +1,5 @@
 """Shares the batch calls of SQS and SNS among concurrent callers, and finds the result of each entry."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Bindings: a subscription of the queue to the topic, its filter, and the queue's policy that admits the topic."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Sequence

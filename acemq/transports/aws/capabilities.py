@@ -1,7 +1,5 @@
 """The capabilities of SQS and SNS, in general and for one queue or topic."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import timedelta

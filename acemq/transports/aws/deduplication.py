@@ -4,8 +4,6 @@ For five minutes, AWS confirms a message with a known id and drops it, even if t
 (SendMessageBatch in botocore's model). So two messages share an id only if one is a repetition of the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from hashlib import sha256
 from uuid import uuid4

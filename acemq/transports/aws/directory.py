@@ -1,7 +1,5 @@
 """Finds the queues and topics at AWS that names stand for, and remembers them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Hashable, Iterable, Mapping
 from contextlib import suppress

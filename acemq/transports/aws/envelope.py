@@ -5,8 +5,6 @@ A message of acemq has one attribute for all its headers and properties, because
 Further attributes are for filters and other programs. acemq does not read them back.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Container, Mapping
 from contextlib import suppress

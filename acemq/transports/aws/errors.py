@@ -4,8 +4,6 @@ The class says what became of the call. After `TimedOut` it may have taken effec
 `TimedOut`, `Blocked` and `NotConnected` are worth another try.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ Source of the syntax: SNS Developer Guide, "Amazon SNS subscription filter polic
 policy constraints in Amazon SNS".
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import product

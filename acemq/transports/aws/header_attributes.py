@@ -3,8 +3,6 @@
 Source of the rules: SNS Developer Guide, "Amazon SNS message attributes". They are stricter than those of SQS.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Limits of SQS and SNS. Each names the part of botocore's service models that states it, and a test compares them."""
 
-from __future__ import annotations
-
 import re
 
 MAX_BATCH_ENTRIES = 10

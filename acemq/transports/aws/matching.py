@@ -3,8 +3,6 @@
 Source: SNS Developer Guide, "Amazon SNS subscription filter policies" and "Key matching".
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Names at AWS for queues, exchanges and message groups. They are stored there, so the rules never change."""
 
-from __future__ import annotations
-
 import re
 from hashlib import sha256
 

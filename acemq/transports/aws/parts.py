@@ -1,7 +1,5 @@
 """The clients and tasks of an open transport, and the order in which they close."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ Source: SNS Developer Guide, "Subscribing an Amazon SQS queue to an Amazon SNS t
 condition, as a policy holds only 10 (SQS Developer Guide, on the limits of policies).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """The open long polls of all subscriptions. SQS has no call that ends one, so they outlast a stop or a pause."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Container, Coroutine
 from math import ceil

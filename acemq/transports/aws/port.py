@@ -1,7 +1,5 @@
 """The transport: implements `acemq.transport.Transport` on SQS and SNS."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping, Sequence
 from datetime import timedelta

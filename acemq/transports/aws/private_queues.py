@@ -3,8 +3,6 @@
 SQS has none, so the transport deletes its own at the end, and those of crashed processes later.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import suppress

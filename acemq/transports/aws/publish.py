@@ -1,7 +1,5 @@
 """Sends messages to queues, and publishes them to topics."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Container, Hashable, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 The tags have a few fixed names, because removing a tag would need another right.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -1,12 +1,10 @@
 """Long polls, and `pull`, which consists of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
 from math import ceil
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from acemq.core.envelope import new_id
 from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
@@ -19,9 +17,7 @@ from .limits import DEDUPLICATION_SECONDS, DEFAULT_VISIBILITY_SECONDS, MAX_BATCH
 from .reconnector import CALL_SECONDS
 from .redrive import replacement_of
 from .settle import SqsLease
-
-if TYPE_CHECKING:
-    from .parts import AwsParts
+lazy from .parts import AwsParts
 
 SHORTEST_POLL_SECONDS = 1
 """A poll without a wait asks only some servers, and can miss messages (botocore's model of ReceiveMessage)."""

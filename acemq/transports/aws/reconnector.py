@@ -4,8 +4,6 @@ HTTP has no lasting connection. The transport counts as connected from an answer
 the credentials are refused. Meanwhile only the probe is tried, so attempts do not grow with the number of callers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable

@@ -4,8 +4,6 @@ SQS moves a message there instead of delivering it more than `maxReceiveCount` t
 So a message that has had its last receive is not made visible again, but replaced by a copy.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from msgspec.structs import replace

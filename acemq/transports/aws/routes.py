@@ -4,8 +4,6 @@ A filter on the body counts as a match, as does a rule that acemq cannot evaluat
 cached. Until they are read again, a new subscriber misses messages whose header did not fit into the attributes.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Settles deliveries and renews their leases: deletes messages, and changes their visibility."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Sequence

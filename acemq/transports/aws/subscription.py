@@ -1,13 +1,10 @@
 """A subscription: keeps long polls open while there is room, and passes their messages to its sink."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from datetime import timedelta
 from itertools import dropwhile
 from math import inf
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import supervise
 from acemq.core.transport import (
@@ -27,9 +24,7 @@ from .limits import MAX_BATCH_ENTRIES
 from .receive import SHORTEST_POLL_SECONDS, SqsReceiver
 from .reconnector import MAX_FAILURE_PAUSE_SECONDS
 from .settle import SqsLease
-
-if TYPE_CHECKING:
-    from .parts import AwsParts
+lazy from .parts import AwsParts
 
 MAX_POLLS = 4
 MAX_WAIT_FOR_ROOM_SECONDS = 1.0

@@ -1,7 +1,5 @@
 """Compares a topology with the queues and topics at AWS, creates the missing ones, and deletes them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Checks of arguments that several transports accept alike."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Joins concurrent calls into one round trip."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence

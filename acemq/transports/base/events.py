@@ -1,7 +1,5 @@
 """Wake-up events whose `wait` has a time limit. Tasks wake in the order in which they began to wait."""
 
-from __future__ import annotations
-
 import asyncio
 
 from acemq._util.aio.task_set import resolve

@@ -1,7 +1,5 @@
 """The lease of a delivery, and its holder: a subscription, or all pulls of a transport."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """The life cycle of a transport that talks to a server: opening, phases, closing and opening again."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from abc import ABC, abstractmethod

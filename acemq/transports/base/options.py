@@ -1,7 +1,5 @@
 """Reads a transport's options from keywords and from the query of its URL."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """Keeps a connection to a server: reconnects with back-off until it is closed."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

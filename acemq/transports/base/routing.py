@@ -1,7 +1,5 @@
 """Finds the queues that a message goes to, for servers that have no exchanges."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from acemq.core.topology import Binding, ExchangeKind, matches

@@ -1,7 +1,5 @@
 """Base classes for subscriptions to a broker that is polled. A transport adds its fetch loop and `close`."""
 
-from __future__ import annotations
-
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Topology kept as data: checks a declaration, compares it with the stored one, and encodes a queue's options."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, Protocol

@@ -8,8 +8,6 @@ them from ordinary topics and groups, which other programs and Kafka's own tools
     topology    declarations -> layout -> registry, which is one of the tables
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 
 from acemq.core.transport import Transport

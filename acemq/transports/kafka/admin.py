@@ -1,7 +1,5 @@
 """Questions and orders to the cluster, about topics, offsets and groups. Each is repeated while a leader moves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """The capabilities of the transport."""
 
-from __future__ import annotations
-
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.transport import Capabilities
 

@@ -1,7 +1,5 @@
 """The clients of confluent-kafka: their settings, and the thread that owns each of them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

@@ -1,7 +1,5 @@
 """Tells whether the cluster can be reached, and why not. The clients reconnect by themselves."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

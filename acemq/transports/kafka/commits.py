@@ -4,8 +4,6 @@ The admin client has a call for this. But if the group's coordinator has moved, 
 that call ends the process with a segmentation fault (librdkafka 5040).
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

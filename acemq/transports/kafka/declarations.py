@@ -8,8 +8,6 @@ Several processes may declare one topology at once, and any of them may die. Two
   written last, its start lies before the end of the first declaration.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The records of the topic that holds the topology. Each is JSON, and a reader passes over kinds that it lacks."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

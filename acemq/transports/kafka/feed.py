@@ -6,8 +6,6 @@ first delivery. Its successor sees that the partition was not released in order.
 counted, and a record that was never delivered is not.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Awaitable

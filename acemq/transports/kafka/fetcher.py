@@ -1,7 +1,5 @@
 """Reads partitions from given offsets, outside of any group, and passes their records to the event loop."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The stand-in for deleted records of an ordered queue. See `acemq.core.gaps`."""
 
-from __future__ import annotations
-
 from confluent_kafka import TIMESTAMP_NOT_AVAILABLE
 
 from acemq.core.gaps import GAP_CONTENT_TYPE

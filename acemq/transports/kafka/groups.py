@@ -1,7 +1,5 @@
 """Finds out whether any consumer group reads a topic. Kafka tells offsets only for one group at a time."""
 
-from __future__ import annotations
-
 import asyncio
 
 from acemq.errors import AcemqError

@@ -1,7 +1,5 @@
 """Chooses the fetched records that belong to a queue, where a topic also holds others."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The hash by which Java's client chooses the partition of a key."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from struct import unpack_from
 

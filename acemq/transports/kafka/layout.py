@@ -1,7 +1,5 @@
 """Translates a topology into the entries and topics that stand for it. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Names the partitions whose leader does not answer while other nodes do. The client only goes on trying."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Collection

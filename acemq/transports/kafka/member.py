@@ -3,8 +3,6 @@
 The member fetches nothing. So a release that waits for handlers, or a slow commit, holds up no other partition.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

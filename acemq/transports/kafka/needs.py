@@ -1,7 +1,5 @@
 """Lists the topics, groups and rights that a topology needs, for the team that runs the cluster."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

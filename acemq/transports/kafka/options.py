@@ -1,7 +1,5 @@
 """The URL of a cluster, and the options of the transport."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The parts of an open transport, and the order in which they close."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """The transport: implements `acemq.transport.Transport` on Kafka."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 

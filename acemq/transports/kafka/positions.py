@@ -1,7 +1,5 @@
 """Where a queue stands in each partition that it reads. Its depth and a purge follow from that."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping
 from typing import NamedTuple

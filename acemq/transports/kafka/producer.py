@@ -1,7 +1,5 @@
 """Writes records, and waits until all replicas in sync have them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Sequence
 from functools import partial

@@ -10,8 +10,6 @@ offset 40 + 60, except for two runs. Each run is a gap, a length and a count: of
 the offsets 50 and 51 have had one. The last run is empty, and has a hash of the cluster's id in place of its count.
 """
 
-from __future__ import annotations
-
 from zlib import crc32
 
 import msgspec

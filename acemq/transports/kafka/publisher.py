@@ -1,7 +1,5 @@
 """Finds the topic and the partition of each message, and writes it there."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

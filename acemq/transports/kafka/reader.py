@@ -7,15 +7,12 @@ Dead letters are read by one process at a time: their group divides the single p
 private queue has no group.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from math import inf
-from typing import TYPE_CHECKING
 
 from confluent_kafka import Message
 
@@ -35,10 +32,8 @@ from .member import Assignment, GroupMember
 from .positions import QueueInput
 from .progress import FeedProgress
 from .risks import RetentionWatch
-
-if TYPE_CHECKING:
-    from .parts import KafkaParts
-    from .subscription import KafkaSubscription
+lazy from .parts import KafkaParts
+lazy from .subscription import KafkaSubscription
 
 COMMIT_SECONDS = 0.1
 """Time for which acknowledgements are gathered. A crash repeats the messages of that time."""

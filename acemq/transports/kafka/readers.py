@@ -1,12 +1,9 @@
 """The readers of a connection. Subscriptions and pulls open them, and the last one closes them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import TaskSet, end_task, mark_as_read
 from acemq.core.transport import Delivery, QueueUnavailable, Sink
@@ -19,9 +16,7 @@ from .feed import Feed, RecordReceipt
 from .reader import QueueReader
 from .registry import QueuePlace
 from .subscription import KafkaSubscription
-
-if TYPE_CHECKING:
-    from .parts import KafkaParts
+lazy from .parts import KafkaParts
 
 LINGER_SECONDS = 1.0
 """Time for which a process stays in a group after its last pull, as the next one may follow."""

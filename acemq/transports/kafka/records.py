@@ -7,8 +7,6 @@ A stream processor copies the headers of a record to each record that it derives
 key and the value for which it was written. Another record inherits only a part of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The topology of all programs with one prefix. It lives in a compacted topic, which each connection follows."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Warns of what can lose confirmed messages: the settings of topics, and a backlog that nears their retention."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Settles deliveries. Most settlements only change their feed, and reach the broker with the next commit."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ An entry can be new although its queue is not: the topology has expired, or was 
 cluster. The group's offsets then show where the queue stands, and they count.
 """
 
-from __future__ import annotations
-
 from acemq.core.topology.objects import ForeignTopic
 from acemq.core.transport import AccessDenied
 

@@ -4,8 +4,6 @@ Services without a prefix share the delay topics. Those have one partition, so o
 lacks the right to deliver one, it returns the message to that queue, where the others can see it, but not take it.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Container, Sequence
 from math import inf

@@ -1,9 +1,6 @@
 """Delivers the records of a reader to one sink, up to its prefetch."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import end_task, supervise
 from acemq._util.inspection import implements
@@ -13,9 +10,7 @@ from acemq.transports.base.subscription import PolledSubscription
 from .clients import log
 from .feed import Feed, RecordReceipt
 from .reader import QueueReader
-
-if TYPE_CHECKING:
-    from .parts import KafkaParts
+lazy from .parts import KafkaParts
 
 
 class KafkaSubscription(PolledSubscription):

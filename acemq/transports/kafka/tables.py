@@ -1,7 +1,5 @@
 """Compacted partitions, read as tables: the latest record of a key counts, and a tombstone removes it."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 
 from confluent_kafka import KafkaError, Message

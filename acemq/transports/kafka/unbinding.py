@@ -1,7 +1,5 @@
 """Removes a binding. It applies only when its queue reads, so the queue must first have passed the earlier records."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """Transport to a broker in the same process, for tests, examples and programs of one process."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import TypedDict, Unpack

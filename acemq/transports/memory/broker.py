@@ -1,7 +1,5 @@
 """The memory broker: routes, stores, delivers, requeues and expires messages."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """The connection of one client to a memory broker: opening, reconnecting, restoring its topology, and closing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Generator
 from contextlib import contextmanager

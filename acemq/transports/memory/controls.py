@@ -1,7 +1,5 @@
 """The memory broker with controls for tests: they block publishing, cut connections, and let single calls fail."""
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Planned faults: how the next calls of an operation end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta

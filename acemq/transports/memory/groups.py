@@ -1,18 +1,13 @@
 """A queue that keeps the order of each ordering key among competing consumers, as a FIFO queue of SQS does."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from heapq import heappop, heappush
-from typing import TYPE_CHECKING
 
 from acemq.core.topology import Queue
 from acemq.core.transport import Capabilities
 from acemq.transports.memory.profiles import Profile
 from acemq.transports.memory.queues import READY, MemoryQueue, QueuedMessage
-
-if TYPE_CHECKING:
-    from acemq.transports.memory.subscription import ClientLink, DeliveryHolder
+lazy from acemq.transports.memory.subscription import ClientLink, DeliveryHolder
 
 
 class GroupedQueue(MemoryQueue):

@@ -1,7 +1,5 @@
 """The transport of one client: its operations on a memory broker, and the effects of planned faults on them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import timedelta

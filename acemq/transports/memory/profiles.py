@@ -5,8 +5,6 @@ without a server. Where a profile promises less about order, position or fencing
 unless a field of the profile says otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import timedelta
 from types import MappingProxyType

@@ -1,10 +1,7 @@
 """Checks a published message, and decides which queues of the memory broker store it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from acemq.core.transport import (
     ROUTED,
@@ -19,9 +16,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError
 from acemq.transports.memory.queues import MemoryQueue, check_headers
-
-if TYPE_CHECKING:
-    from acemq.transports.memory.broker import Broker
+lazy from acemq.transports.memory.broker import Broker
 
 
 def publish_one(broker: Broker, out: Outgoing, now: datetime) -> PublishResult:

@@ -1,7 +1,5 @@
 """A queue of the memory broker: its messages, their order, and its consumers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Iterator, Mapping
@@ -16,9 +14,10 @@ from acemq.core.topology import Queue
 from acemq.core.transport import BadHeader, Capabilities, Outgoing
 from acemq.errors import ConfigurationError
 from acemq.transports.memory.profiles import Profile
+lazy from acemq.transports.memory.subscription import ClientLink, Subscription
 
 if TYPE_CHECKING:
-    from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Subscription
+    from acemq.transports.memory.subscription import DeliveryHolder
 
 type MessageState = Literal["ready", "held", "delayed", "gone"]
 READY: Final = "ready"

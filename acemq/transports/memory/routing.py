@@ -1,7 +1,5 @@
 """Exchanges and their bindings, and the queues that a message goes to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from acemq.core.topology import Exchange, ExchangeKind, matches

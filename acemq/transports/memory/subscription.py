@@ -3,8 +3,6 @@
 All methods run under the broker's lock, but for `ClientLink._flush` and those that the engine calls.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading
@@ -14,10 +12,11 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from acemq.core.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
+lazy from acemq.transports.memory.broker import Broker
+lazy from acemq.transports.memory.queues import MemoryQueue
 
 if TYPE_CHECKING:
-    from acemq.transports.memory.broker import Broker
-    from acemq.transports.memory.queues import MemoryQueue, QueuedMessage
+    from acemq.transports.memory.queues import QueuedMessage
 
 log: Final = logging.getLogger("acemq.transports.memory")
 

@@ -1,7 +1,5 @@
 """Timers of the memory broker for leases, delays and expiry. Only the earliest one is set on an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import threading

@@ -1,7 +1,5 @@
 """Compares a topology with that of the broker, and declares what is missing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from acemq.core.topology import Binding, Exchange, Finding, Queue, Topology, check_drift, may_be_quorum

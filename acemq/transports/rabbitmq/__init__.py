@@ -14,8 +14,6 @@ Details that follow from the broker:
 - Streams are read over AMQP, without the super streams and filters of the stream plugin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

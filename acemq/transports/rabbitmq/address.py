@@ -5,8 +5,6 @@
 Errors never quote text that may contain a part of the password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from urllib.parse import unquote

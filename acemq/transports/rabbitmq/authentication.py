@@ -1,7 +1,5 @@
 """Credentials and TLS of each attempt to connect."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 

@@ -4,8 +4,6 @@ A classic queue lives on one node. After a crash of that node, RabbitMQ 4.2 answ
 It also keeps the exclusive queues of a stopped or crashed node locked, until the node is back.
 """
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from weakref import WeakKeyDictionary

@@ -4,8 +4,6 @@ It has channels of its own there. aiormq reads and writes their frames: what a `
 the queue from which aiormq's channel reads, and what acemq writes goes through the queue from which aiormq writes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque

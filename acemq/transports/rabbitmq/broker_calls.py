@@ -1,7 +1,5 @@
 """A series of calls to the broker, of which each may fail and thereby close its channel."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 
 from aiormq import Channel, spec

@@ -4,8 +4,6 @@ For a publishing channel they name an exchange, a routing key or a size, never t
 RabbitMQ 3.10 to 4.3.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """The capabilities of RabbitMQ, in general and per queue, and advice on a topology."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Compares one exchange, queue or binding with what the broker has, and creates it if it is missing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from functools import partial

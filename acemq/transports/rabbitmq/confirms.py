@@ -1,7 +1,5 @@
 """Matches the broker's confirms and returns to the publishes of one channel. No I/O."""
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence

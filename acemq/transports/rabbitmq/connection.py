@@ -3,8 +3,6 @@
 Only public names of aiormq are used. tests/transports/rabbitmq/unit/test_aiormq.py checks the behaviour that is needed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

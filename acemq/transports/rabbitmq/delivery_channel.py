@@ -1,14 +1,11 @@
 """Channels on which deliveries arrive: for `basic.consume` and for `basic.get`."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from struct import error as StructError
-from typing import TYPE_CHECKING
 
 from aiormq.abc import DeliveredMessage
 
@@ -20,9 +17,7 @@ from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
 from .frames import MalformedFrameError
 from .protocol import CloseReason
 from .unacked import DeliveryHandle, UnackedDeliveries
-
-if TYPE_CHECKING:
-    from .subscription import Subscription
+lazy from .subscription import Subscription
 
 _MAX_SETTLEMENTS_IN_FLIGHT = 32
 """Settlements that RabbitMQ sends ahead from a channel to a quorum queue, `quorum_commands_soft_limit`."""

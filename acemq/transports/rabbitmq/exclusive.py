@@ -30,8 +30,6 @@ If A was only cut off and still has the usual lock in step 5, B closes its conne
 The AMQP reply codes in this module are 403 (no permission), 404 (no such queue) and 405 (another connection has it).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping

@@ -7,8 +7,6 @@ Types written: `l` integer, `d` float, `S` text, `x` bytes, `t` bool, `T` dateti
 type that RabbitMQ knows is read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal

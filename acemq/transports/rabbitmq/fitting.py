@@ -1,7 +1,5 @@
 """Finds the description that fits a queue with other arguments, for the advice of a `DriftError`."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import cast
 

@@ -3,8 +3,6 @@
 A frame: type (1 method, 2 content header, 3 body), channel, size, payload, 0xCE.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from functools import lru_cache

@@ -4,8 +4,6 @@ aiormq's own calls go through pamqp. That accepts names of Latin letters, digits
 `ValueError` for others. RabbitMQ accepts 255 bytes of any UTF-8.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Awaitable, Mapping
 from copy import copy

@@ -4,8 +4,6 @@ Two connections, because RabbitMQ stops reading from one that publishes while it
 not read acknowledgements on it either, and would deliver finished messages again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine, Mapping, Sequence

@@ -8,8 +8,6 @@ All other frames go to aiormq unchanged, and aiormq writes to the same socket. B
 nothing gets mixed up.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from asyncio import BufferedProtocol, StreamReader, StreamReaderProtocol, StreamWriter, Transport

@@ -6,8 +6,6 @@ The broker closes the channel for a message that it refuses. That loses the mess
 before it. Both are published again, so that a refused message does not affect others.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """Pulls messages by `basic.get`, several at once, on one channel per queue."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from collections.abc import Coroutine, Iterable, Sequence

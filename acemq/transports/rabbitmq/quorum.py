@@ -8,8 +8,6 @@ is the last resort, and never happens while a channel has messages whose order m
 returned messages, the others are taken too, and are returned behind it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

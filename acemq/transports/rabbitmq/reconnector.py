@@ -1,7 +1,5 @@
 """Keeps a connection to a broker: reconnects until it is closed."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

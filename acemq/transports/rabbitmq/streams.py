@@ -1,10 +1,7 @@
 """Subscriptions to a stream: where they begin, and where they continue (`fixtures/wire/CONTRACT.md`, section 15)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING
 
 from acemq.core.headers import STREAM_OFFSET, HeaderValue
 from acemq.core.transport import Delivery
@@ -12,9 +9,7 @@ from acemq.errors import ConfigurationError
 
 from .connection import AmqpConnection
 from .delivery_channel import ConsumerChannel
-
-if TYPE_CHECKING:
-    from .subscription import Subscription
+lazy from .subscription import Subscription
 
 
 def offset_argument(offset: object) -> HeaderValue:

@@ -1,7 +1,5 @@
 """Checks the options of a subscription, and turns them into the arguments of `basic.consume`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, cast
 

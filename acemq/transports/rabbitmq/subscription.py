@@ -1,7 +1,5 @@
 """A subscription to a queue. It has its own channel, and subscribes again whenever that is lost."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -1,7 +1,5 @@
 """Applies a topology, remembers it, and restores it after a loss. Never deletes or migrates an object by itself."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Coroutine, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Unacknowledged deliveries of a channel, and how their acknowledgements are joined into few frames."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Returns deliveries that the engine has never got, by the rule of `acemq.core.delivery_limit`."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

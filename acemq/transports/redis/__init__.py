@@ -16,8 +16,6 @@ open, and sentinels and `replicas` add up to three. An idle consumer sends two c
 five in 15 s.
 """
 
-from __future__ import annotations
-
 from acemq._drivers.redis import parse
 from acemq.core.transport import Transport
 

@@ -1,7 +1,5 @@
 """Limits the loops that repeat a step because the server's keys have changed meanwhile."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 

@@ -1,7 +1,5 @@
 """Joins concurrent calls for one queue into one script."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial

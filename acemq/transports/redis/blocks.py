@@ -1,7 +1,5 @@
 """Remembers why the server refuses publishes, and finds out when it accepts them again."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

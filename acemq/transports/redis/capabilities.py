@@ -1,7 +1,5 @@
 """The capabilities of the transport, and what the server keeps as it is configured."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from acemq._drivers.redis import RedisFacts

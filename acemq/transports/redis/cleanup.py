@@ -1,11 +1,8 @@
 """Background work: renews this client's marker, and removes expired messages and ownerless private queues."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from acemq.core.transport import TransportError
 from acemq.errors import AcemqError
@@ -15,9 +12,7 @@ from .batches import MAX_ITEMS_PER_SCRIPT
 from .fetch import RedisFetcher
 from .keys import RedisQueue, topology_key
 from .markers import OWNER_LEASE_SECONDS
-
-if TYPE_CHECKING:
-    from .parts import RedisParts
+lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")
 

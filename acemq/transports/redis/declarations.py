@@ -7,8 +7,6 @@
 version                                 a random text that each change replaces
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import cast
 

@@ -3,8 +3,6 @@
 An entry has the fields `e` (expiry in milliseconds of the epoch, or 0), `h` (headers), `p` (properties) and `b` (body).
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 

@@ -4,8 +4,6 @@ A script cannot write both to a queue and to the list, which are on different no
 its queues afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from acemq._drivers.redis import Argument

@@ -20,8 +20,6 @@ A lease begins when the script runs, which can be 5 s after it was sent, and lon
 reply. `_lease_start` estimates that moment from the server's time. Messages whose lease has ended are not delivered.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque
@@ -29,7 +27,7 @@ from contextlib import suppress
 from datetime import timedelta
 from math import inf
 from secrets import token_urlsafe
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 import msgspec
 
@@ -45,9 +43,7 @@ from .entries import EntryLease, FetchedEntry, NewEntry, milliseconds, to_delive
 from .keys import RedisQueue
 from .reconnector import CALL_SECONDS, RETRY_SECONDS
 from .settle import REMOVE, UNDO_FETCH
-
-if TYPE_CHECKING:
-    from .parts import RedisParts
+lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")
 

@@ -4,8 +4,6 @@ A message stays in its stream until it is acknowledged. Streams are read by a cu
 group's idle times cannot express a lease or a delay for one message, and any other reader could take its entries.
 """
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from acemq.core.topology import Queue

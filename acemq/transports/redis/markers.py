@@ -1,7 +1,5 @@
 """The marker of a client: how many declarations it has made, and when it last showed that it runs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from secrets import token_hex
 from typing import Any

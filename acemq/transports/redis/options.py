@@ -1,7 +1,5 @@
 """Options of the transport, from keywords and from the query of the URL."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The connections and tasks of an open transport, and the order in which they close."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

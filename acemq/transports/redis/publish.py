@@ -1,7 +1,5 @@
 """Routes messages and writes them to their queues. A write is repeated only if it certainly has not happened."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

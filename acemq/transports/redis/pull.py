@@ -1,10 +1,7 @@
 """One call of `pull`."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
 from acemq.core.transport import Delivery
 from acemq.errors import ClosedError
@@ -12,9 +9,7 @@ from acemq.errors import ClosedError
 from .entries import EntryLease
 from .fetch import RedisFetcher
 from .settle import UNDO_FETCH
-
-if TYPE_CHECKING:
-    from .parts import RedisParts
+lazy from .parts import RedisParts
 
 
 class RedisPull:

@@ -1,7 +1,5 @@
 """Keeps the connection to Redis, and runs scripts as soon as it is there."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence

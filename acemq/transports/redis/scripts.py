@@ -1,7 +1,5 @@
 """The Lua scripts. Each file in `lua/` describes its arguments and its result."""
 
-from __future__ import annotations
-
 from acemq._drivers.redis import LuaScript
 
 

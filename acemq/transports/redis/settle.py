@@ -3,8 +3,6 @@
 A caller waits for `CALL_SECONDS`. Its settlement is tried for as long as its lease lasts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterable, Sequence

@@ -1,11 +1,8 @@
 """A subscription: a loop that fetches messages when there is room, and passes them to its sink."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
 from acemq._drivers.redis import ReplyLost
 from acemq._util.aio import supervise
@@ -20,9 +17,7 @@ from .keys import RedisQueue
 from .options import make_client
 from .reconnector import RETRY_SECONDS
 from .settle import REQUEUE
-
-if TYPE_CHECKING:
-    from .parts import RedisParts
+lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")
 

@@ -4,8 +4,6 @@ On a cluster, a queue's declaration and its keys are on different nodes, so each
 finds the first step without the second completes it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Collection

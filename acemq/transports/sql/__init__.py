@@ -19,8 +19,6 @@ On MariaDB and MySQL, names are compared byte by byte under every collation. A w
 needs another one fails, and `state.last_error` has the reason. When no connection is left, the health is down.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any
 

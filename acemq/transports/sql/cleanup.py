@@ -3,8 +3,6 @@
 One process at a time cleans up, with a limited number of statements.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -3,8 +3,6 @@
 A piece of work is never interrupted: a cancelled caller only stops waiting for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sqlite3

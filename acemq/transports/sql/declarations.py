@@ -3,8 +3,6 @@
 Each declaration leaves a marker in the database. A missing marker shows that the database was restored or emptied.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Makes deliveries of fetched rows."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 

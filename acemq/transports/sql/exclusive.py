@@ -1,12 +1,9 @@
 """Gives an exclusive queue one active consumer at a time, by a lease with a fencing token: a stalled consumer fetches
 nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from math import inf
-from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 from sqlalchemy import exc
@@ -19,10 +16,8 @@ from acemq.core.transport import TimedOut, TransportError
 from acemq.transports.base.coalescer import Coalescer
 
 from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector
-
-if TYPE_CHECKING:
-    from .parts import SqlParts
-    from .subscription import Subscription
+lazy from .parts import SqlParts
+lazy from .subscription import Subscription
 
 EXCLUSIVE_LEASE_SECONDS = 15.0
 """How long the standby consumers wait for an active consumer that has stopped renewing."""

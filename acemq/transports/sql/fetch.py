@@ -1,7 +1,5 @@
 """Fetches messages: the oldest first, each leased to one consumer at a time."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import timedelta

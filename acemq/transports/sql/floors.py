@@ -14,8 +14,6 @@ So each look can begin at the last floor, too. Only a rare *complete look* begin
 dead rows are gone, and what a person has changed with SQL.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Container, Sequence
 from math import inf

@@ -1,7 +1,5 @@
 """The tables of the transport, with the methods that the stores have for theirs."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 

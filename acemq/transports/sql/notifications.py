@@ -1,8 +1,6 @@
 """Notices messages that other processes have published. PostgreSQL sends notifications; a SQLite file is checked for
 changes."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """Options of the transport, from keywords and from the query of the URL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from datetime import timedelta
@@ -9,6 +7,7 @@ from typing import Any
 
 import msgspec
 from msgspec.structs import replace
+lazy from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.dialects import DIALECTS
@@ -101,8 +100,6 @@ def _check_combination(address: Address, options: DatabaseOptions) -> None:
 
 
 def _check_engine(address: Address, engine: object) -> None:
-    from sqlalchemy.ext.asyncio import AsyncEngine
-
     if not isinstance(engine, AsyncEngine):
         raise ConfigurationError(f"engine={type(engine).__name__} must be an AsyncEngine")
     if address.dialect.name == "sqlite":

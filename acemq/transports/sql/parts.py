@@ -1,7 +1,5 @@
 """The parts of an open transport, how they follow the connection, and the order in which they close."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The transport: implements `acemq.transport.Transport` on a database."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping, Sequence

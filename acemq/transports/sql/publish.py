@@ -4,8 +4,6 @@ The queues are found by the routes that this process knows. The write compares t
 before the call is used.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Keeps the connection to the database: notices when it is lost or silent, and reconnects until closed."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """Exchanges, queues and bindings at one version of the topology, and the queues that a message goes to."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import timedelta

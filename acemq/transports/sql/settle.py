@@ -3,8 +3,6 @@
 The fetch is compared by its id: after a restore or a failover, row numbers and fencing tokens are given out again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import defaultdict

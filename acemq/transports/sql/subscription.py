@@ -1,10 +1,7 @@
 """A subscription: a loop that fetches messages when there is room, and passes them to its sink."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import shielded
 from acemq._util.inspection import implements
@@ -24,9 +21,7 @@ from .deliveries import to_deliveries
 from .exclusive import ExclusiveLease
 from .fetch import FetchResult
 from .settle import DeliveryHandle, SettleCommand
-
-if TYPE_CHECKING:
-    from .parts import SqlParts
+lazy from .parts import SqlParts
 
 log = logging.getLogger("acemq.sql")
 

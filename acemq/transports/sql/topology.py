@@ -1,7 +1,5 @@
 """Declares, deletes, purges and counts queues: plain functions of a connection, each in its own transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import timedelta
 from random import randrange

@@ -1,12 +1,10 @@
 """Publishes within the caller's transaction, through a connection that the caller begins, commits and closes."""
 
-from __future__ import annotations
-
 import asyncio
 import warnings
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
@@ -20,9 +18,7 @@ from acemq.core.transport import Published, PublishResult, TransportError
 from acemq.errors import CapabilityError, ConfigurationError
 
 from .publish import PreparedMessage, split_batch, write_messages
-
-if TYPE_CHECKING:
-    from .parts import SqlParts
+lazy from .parts import SqlParts
 
 
 async def publish_in_transaction(

@@ -1,7 +1,5 @@
 """Wakes the consumers of a queue: those of this transport directly, and those of others by a notification."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -1,7 +1,5 @@
 """The same function as a task of `django.tasks` or of Celery."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Connecting, and staying connected: credentials that change, hosts that are gone, a broker that takes no publishes."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

@@ -1,7 +1,5 @@
 """Describing, declaring, planning, and who makes what the library needs by itself."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Health says what is not well by name, in time, and leaves nothing behind."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Where an acceptance is a call to a server, handlers go on meanwhile; and nothing is lost by that."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Annotations of the user's code, in each way in which a version of Python keeps them."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Many messages for one call, an outcome for each: spec section 4, "Batches"."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """anyio cancels a task at every wait of a cancelled scope, until it has left the scope. FastAPI stands on anyio."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """How many at once, which handlers, and what a consumer refuses."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import threading

@@ -1,7 +1,5 @@
 """A message that failed leaves its queue, whatever it holds and whatever its error says."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """One consumer in the world, the others stand by."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack

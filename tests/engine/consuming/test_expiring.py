@@ -1,7 +1,5 @@
 """Too late to matter: what has expired reaches no handler, also where the broker knows no expiry."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Messages that fail and wait for their next attempt leave room for the others."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """A consumer that stops gives back at once what it has not handled, and not when its last handler has ended."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from datetime import timedelta

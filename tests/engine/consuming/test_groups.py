@@ -1,7 +1,5 @@
 """Consumers resized and stopped as one."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Idempotent handling: what a consumer does with each answer of the store of claims, and with none."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import suppress

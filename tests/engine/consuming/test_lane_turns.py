@@ -1,7 +1,5 @@
 """Whose turn it is among three lanes, how a prefetch is shared out, and what a queue with lanes is made of."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A queue with lanes: the same on every transport, since the engine keeps them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """What a connection holds it keeps: leases are renewed while work goes on, and a lost one ends the work."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The table of outcomes, row by row and on both transports: queues, headers, counters and what a listener hears."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

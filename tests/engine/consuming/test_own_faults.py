@@ -1,7 +1,5 @@
 """What a fault inside the library or in a handler costs: never a worker in silence, never a prefetch slot."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from typing import Any

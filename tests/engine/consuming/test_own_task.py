@@ -1,7 +1,5 @@
 """Each message is handled in a task and a context of its own, whatever consumes it: nothing of it reaches the next."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

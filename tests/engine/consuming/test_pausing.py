@@ -1,7 +1,5 @@
 """A pause starts nothing, keeps what was fetched for a minute, then gives it back."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

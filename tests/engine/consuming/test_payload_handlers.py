@@ -1,7 +1,5 @@
 """Handlers that take the payload instead of the message."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Sequence
 from dataclasses import dataclass

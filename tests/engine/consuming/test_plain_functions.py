@@ -1,7 +1,5 @@
 """Handlers that are plain functions: their threads, and what the interpreter refuses them."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from datetime import timedelta

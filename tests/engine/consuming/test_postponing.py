@@ -1,7 +1,5 @@
 """A message that is postponed as "in progress" has had an outcome, however the broker counts its deliveries."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Deliveries pushed and settled by hand: spec section 4, `receive`."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from datetime import timedelta

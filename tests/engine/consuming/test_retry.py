@@ -1,7 +1,5 @@
 """Where a failed message waits, and what it counts, by a clock that the test moves."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise

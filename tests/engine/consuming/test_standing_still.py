@@ -1,7 +1,5 @@
 """A consumer that stands still says why: in the log, to `on_diagnostic` and in its health."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """Stop is: stop fetching, wait, cancel, give back, within one budget."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

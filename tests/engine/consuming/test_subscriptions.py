@@ -1,7 +1,5 @@
 """Subscriptions to an exchange: who gets a message, and what stays on the broker."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import timedelta
 

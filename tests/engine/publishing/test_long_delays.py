@@ -1,7 +1,5 @@
 """Waits longer than a broker can delay: put back until they are due, or hops through the scheduler's control queue."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The bound on publishes without an answer: whoever waits has its permit in turn, and none is ever lost."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

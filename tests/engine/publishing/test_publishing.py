@@ -1,7 +1,5 @@
 """What a publish promises, on both transports."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """A queue that confirms nothing, as a quorum queue without its majority, holds up no other."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The spans and metrics that the OpenTelemetry SDK has recorded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the log says of messages whose handlers fail, and what it keeps to itself."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import logging

@@ -1,7 +1,5 @@
 """Spans and metrics by the contract's names, and nothing of them where no SDK is installed."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import logging

@@ -1,7 +1,5 @@
 """Tasks and enqueueing: what is stored, and what is refused before anything is."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """The worker: how runs end, and what a stop leaves behind."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """Order by key: one message of a partition at a time, tried in its place."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

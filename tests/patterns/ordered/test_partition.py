@@ -1,7 +1,5 @@
 """Partitions: the same in every process and, for powers of two, in every language."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """Pipelines and routing slips from outside, on both transports."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

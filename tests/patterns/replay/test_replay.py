@@ -1,7 +1,5 @@
 """Replay from outside, on both transports."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime

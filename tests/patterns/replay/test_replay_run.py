@@ -1,7 +1,5 @@
 """How a replay goes and how it ends: rate, deadline, progress, batches, what it says when it is cut short."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from datetime import UTC, datetime, timedelta

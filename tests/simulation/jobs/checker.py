@@ -3,8 +3,6 @@
 An exception to a rule is allowed only if the manual states it as a limit.
 """
 
-from __future__ import annotations
-
 from itertools import combinations, groupby, pairwise, permutations
 from math import inf
 

@@ -1,7 +1,5 @@
 """Draws a scenario of jobs from a seed. As with messages, each gets only a few features, troubles and events."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import get_args

@@ -1,7 +1,5 @@
 """Carries out the events of a scenario."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The turns that groups get, and the rule for them."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from acemq.jobs import JobFilter, JobState, Place

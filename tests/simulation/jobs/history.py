@@ -1,7 +1,5 @@
 """What happened in a run of jobs, recorded outside acemq. A job is named by its label, or by its occurrence."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from typing import Literal

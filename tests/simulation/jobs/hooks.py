@@ -1,7 +1,5 @@
 """The rule for `on_death=`. No worker serves the queue of the hooks, so their jobs do not concern the other rules."""
 
-from __future__ import annotations
-
 from math import inf
 
 from tests.simulation.jobs.history import DEATHS, DELAYS, STOPS

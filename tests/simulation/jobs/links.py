@@ -1,7 +1,5 @@
 """The way from a process to the job store, on which calls and answers are delayed or lost."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from functools import partial

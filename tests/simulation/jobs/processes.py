@@ -1,7 +1,5 @@
 """Workers, each in a process of its own, and the supervisors that start them again."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 

@@ -1,7 +1,5 @@
 """The program that each process runs, in an old and a new build: its tasks, their handlers, and its schedules."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The course of a run: enqueues and events, then a calm time in which all jobs must end, then an orderly stop."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """The steps of a drawn saga, and the rule for them."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """A scenario of jobs as plain data. Times are seconds since its start, and each default is the most ordinary choice."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The waits of a drawn handler or step of a saga, and the rule for them."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from math import inf
 

@@ -1,7 +1,5 @@
 """The rules for workers: when they start handlers, and when they cancel them."""
 
-from __future__ import annotations
-
 from math import inf
 
 from tests.simulation.jobs import scenario as times

@@ -1,7 +1,5 @@
 """What the processes of a run share: the job store, its clock, and the history."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The memory broker, which writes each copy and each delivery of a message into the history, and has streams."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re

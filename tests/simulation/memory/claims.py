@@ -1,7 +1,5 @@
 """An idempotency store that all processes share. It takes time to answer, and can be away."""
 
-from __future__ import annotations
-
 import asyncio
 
 from acemq import MemoryIdempotencyStore

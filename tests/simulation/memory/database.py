@@ -1,7 +1,5 @@
 """A SQLite file in virtual time. Its statements run at once on the event loop, not in aiosqlite's threads."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import sqlite3

@@ -1,7 +1,5 @@
 """Makes the events of a scenario happen. Each function here has the name of a kind of event."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from dataclasses import replace

@@ -3,8 +3,6 @@
 A payload is the label of its message. Each step of a pipeline appends its name.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from datetime import datetime

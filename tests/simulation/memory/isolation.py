@@ -1,7 +1,5 @@
 """Removes from a run everything that differs between two runs: real time, chance, threads and garbage collection."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import random

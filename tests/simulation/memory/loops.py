@@ -3,8 +3,6 @@
 One thread lets the loops take turns. When none has work, the time jumps to the next timer.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -1,7 +1,5 @@
 """What an operator does in a process: continue halted partitions and stopped readers, and send dead letters back."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import partial

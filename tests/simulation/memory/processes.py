@@ -1,7 +1,5 @@
 """Processes, each on an event loop of its own, and the supervisors that start them again."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import traceback

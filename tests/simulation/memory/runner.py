@@ -1,7 +1,5 @@
 """The course of a run: sends and events, then a calm time in which everything must finish, then an orderly stop."""
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 import threading

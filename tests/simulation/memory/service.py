@@ -1,7 +1,5 @@
 """The program that each process runs: it opens all flows of the scenario, as a user of acemq would."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from datetime import timedelta

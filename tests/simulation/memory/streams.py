@@ -1,7 +1,5 @@
 """The client's side of the broker's streams, and a store of offsets that can be away."""
 
-from __future__ import annotations
-
 import asyncio
 
 from msgspec.structs import replace

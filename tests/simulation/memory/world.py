@@ -1,7 +1,5 @@
 """What the processes of a run share: the broker, the stores, the clock and the history."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from contextlib import contextmanager

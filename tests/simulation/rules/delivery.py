@@ -1,7 +1,5 @@
 """Each message arrives: at least once, unchanged, at its time, and twice only for a cause."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from tests.simulation.memory.database import BUSY_POLL_SECONDS

@@ -1,7 +1,5 @@
 """What the history says about one message. Several rules need these facts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """When handlers start, and when they are cancelled."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from tests.simulation import scenario as times

@@ -1,7 +1,5 @@
 """What becomes of a delivery: its settlement, its next attempt, or its dead letter."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from tests.simulation.rules import facts

@@ -1,7 +1,5 @@
 """The promises of ordered queues, pipelines, streams and replays."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from math import inf
 

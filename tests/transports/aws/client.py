@@ -1,7 +1,5 @@
 """A transport on the stub, with short methods for the steps of a test."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """No test here can reach AWS: each has dummy credentials, and none of the machine's settings."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """Mistakes are errors at the call, and their texts say what to do."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """The conformance suite on the strict stub, on the same stub with throttling and disorder, and on moto."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from importlib.metadata import version
 from typing import ClassVar

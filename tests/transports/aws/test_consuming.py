@@ -1,7 +1,5 @@
 """Consumers on the stub: message groups, delivery counts, and the longest time for which SQS hides a message."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

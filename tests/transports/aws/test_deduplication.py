@@ -1,7 +1,5 @@
 """A FIFO queue stores a repeated publish once, and every message that uses an id again on purpose."""
 
-from __future__ import annotations
-
 import pytest
 
 import acemq

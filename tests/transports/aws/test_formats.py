@@ -1,7 +1,5 @@
 """What is stored at AWS: names, filter policies and envelopes. Other processes and versions must read the same."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 

@@ -1,7 +1,5 @@
 """The transport against moto, with boto3 as the other sender."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import product
 

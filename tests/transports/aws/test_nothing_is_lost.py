@@ -1,7 +1,5 @@
 """Killed consumers, lost answers, failed deletes and duplicates: a message can arrive twice, and always arrives."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import sys

@@ -1,7 +1,5 @@
 """Long polls, settlements, leases and message groups, against the stub."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """A redrive policy moves no message only because acemq has returned it."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

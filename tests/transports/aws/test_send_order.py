@@ -1,7 +1,5 @@
 """A FIFO queue or topic stores the messages of a key in their order, whichever entry fails or answer is lost."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Batches, their results, sizes and message groups, against the stub."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The limits and error codes in the transport are those of botocore's service models."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

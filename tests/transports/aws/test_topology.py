@@ -1,7 +1,5 @@
 """Queues, topics, subscriptions and policies, against the stub."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

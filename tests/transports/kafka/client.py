@@ -1,7 +1,5 @@
 """Kafka as a program without acemq uses it. Names are without the prefix, and all calls block."""
 
-from __future__ import annotations
-
 import itertools
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """The conformance suite on one node of Kafka."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import ClassVar
 

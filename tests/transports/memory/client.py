@@ -1,7 +1,5 @@
 """A client of the memory transport with short methods, and a sink that records its calls."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from datetime import timedelta

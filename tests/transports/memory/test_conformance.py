@@ -1,7 +1,5 @@
 """The memory transport, with every profile, on a clock that is moved."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

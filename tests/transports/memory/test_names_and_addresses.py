@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import gc
 from datetime import timedelta
 from typing import cast

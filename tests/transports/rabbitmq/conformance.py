@@ -1,7 +1,5 @@
 """What the conformance suite needs on RabbitMQ, with either client."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from datetime import timedelta

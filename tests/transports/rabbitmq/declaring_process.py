@@ -3,8 +3,6 @@
 It prints `ready`, then declares once for each line that it reads, and prints the verdicts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from datetime import timedelta

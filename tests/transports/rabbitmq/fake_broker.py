@@ -1,7 +1,5 @@
 """A server that speaks just enough AMQP to pass as a broker, until a test makes it answer something else."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from contextlib import suppress

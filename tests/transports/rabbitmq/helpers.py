@@ -1,7 +1,5 @@
 """Shared by the tests of the RabbitMQ transport: a sink that records, messages, and waiting for a named condition."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """What was accepted stays accepted when its channel or connection closes, on quorum queues too."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

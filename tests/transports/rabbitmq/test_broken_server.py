@@ -1,7 +1,5 @@
 """A server that says what is not AMQP: one clear error, at any moment, and no waiting for more."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta

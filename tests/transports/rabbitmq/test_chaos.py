@@ -1,7 +1,5 @@
 """Whatever happens to the line: what was confirmed is there, what was refused is not, and nothing hangs."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import Counter

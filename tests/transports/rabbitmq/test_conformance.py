@@ -1,7 +1,5 @@
 """RabbitMQ, a private node of it: quorum queues, which are the library's choice, and classic ones."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.foreign.client import Wire

@@ -1,7 +1,5 @@
 """RabbitMQ through a connection of aio-pika: channels of our own on a connection that the program keeps."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

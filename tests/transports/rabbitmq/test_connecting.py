@@ -1,7 +1,5 @@
 """Opening, losing, finding again and closing the link to a real broker."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

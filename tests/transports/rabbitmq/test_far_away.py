@@ -1,7 +1,5 @@
 """What distance costs, and what a caller is spared: counted in round trips and in bytes, not in seconds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta

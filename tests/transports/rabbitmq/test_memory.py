@@ -1,7 +1,5 @@
 """What is kept in memory: never more than was asked for, and nothing of what is over."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

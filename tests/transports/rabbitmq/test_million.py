@@ -3,8 +3,6 @@
 `make test-full` sends a tenth of them; `ACEMQ_MESSAGES=1000000` in the environment sends all.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

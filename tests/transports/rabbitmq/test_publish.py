@@ -1,7 +1,5 @@
 """Publishing on a real broker: every message is answered for, with its own answer."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

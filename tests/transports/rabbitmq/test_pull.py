@@ -1,7 +1,5 @@
 """Pulling on a real broker."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

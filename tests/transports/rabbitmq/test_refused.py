@@ -1,7 +1,5 @@
 """RabbitMQ closes the publishing channel for a message that it refuses. That costs no other message its place."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator

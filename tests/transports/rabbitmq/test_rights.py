@@ -1,7 +1,5 @@
 """A user who may not do everything."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Subscriptions and settling on a real broker."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

@@ -1,7 +1,5 @@
 """Over TLS the certificate decides: a real node with a TLS listener, and a door in front of one that shows others."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

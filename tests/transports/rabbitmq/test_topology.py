@@ -1,7 +1,5 @@
 """Declaring, comparing, counting and deleting on a real broker."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Queues whose node is down, as versions 3.10 and 4.2 report them. tests/crash/test_cluster.py has real nodes."""
 
-from __future__ import annotations
-
 import pytest
 from pamqp import commands
 

@@ -1,7 +1,5 @@
 """Redis as the broker: a single server, and a cluster of three."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Inserts many rows with one statement, for tests that depend on their number."""
 
-from __future__ import annotations
-
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 

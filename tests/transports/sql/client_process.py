@@ -3,8 +3,6 @@
 One line for each step: `routed ID` after the confirm, `settling ID` before the settlement, `settled ID` after it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

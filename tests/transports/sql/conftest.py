@@ -1,7 +1,5 @@
 """The same test on a SQLite file, on PostgreSQL and on MariaDB."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import NamedTuple

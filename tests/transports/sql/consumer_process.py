@@ -4,8 +4,6 @@ It writes a line to RECORD for each handled message. It kills itself the NTH tim
 on its standard input, it prints its state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Consumer processes for tests, which kill and stop them and read what they have handled."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

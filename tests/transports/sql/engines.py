@@ -1,7 +1,5 @@
 """A SQLAlchemy engine of an application, on the database of a test."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine

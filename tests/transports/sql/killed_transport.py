@@ -1,7 +1,5 @@
 """Makes a transport on a SQLite file behave as if its process had been killed."""
 
-from __future__ import annotations
-
 from acemq.core.transport import Transport
 from acemq.transports.sql.port import SqlTransport
 

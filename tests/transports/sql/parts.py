@@ -1,7 +1,5 @@
 """The parts of a connected SQL transport."""
 
-from __future__ import annotations
-
 from acemq import AceMQ
 from acemq.engine.connection import runtime_of
 from acemq.transports.sql.parts import SqlParts

@@ -1,7 +1,5 @@
 """A connection of each driver, without SQLAlchemy."""
 
-from __future__ import annotations
-
 import inspect
 import sqlite3
 from importlib import import_module

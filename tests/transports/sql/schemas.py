@@ -1,7 +1,5 @@
 """Compares the tables of a database with their description."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import sqlalchemy as sa

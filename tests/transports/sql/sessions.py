@@ -1,7 +1,5 @@
 """Ends the sessions of a database, and makes the pool log in again."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The tables as Alembic sees them: the same that the statements make, on each database."""
 
-from __future__ import annotations
-
 import pytest
 import sqlalchemy as sa
 

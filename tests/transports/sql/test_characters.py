@@ -1,7 +1,5 @@
 """Any text in headers, names and errors, whatever the encoding; what a database cannot keep costs itself alone."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import sys

@@ -1,7 +1,5 @@
 """A database as the broker: a SQLite file, a private PostgreSQL server, a private MariaDB server."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import sqlite3

@@ -1,7 +1,5 @@
 """Killed in the middle of writing: what was begun is there as a whole or not at all."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import subprocess

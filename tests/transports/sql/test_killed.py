@@ -1,7 +1,5 @@
 """Killed and suspended processes, and a killed server: nothing is lost, nothing is settled twice."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import random

@@ -1,7 +1,5 @@
 """What is refused when a database is opened, with the next step; and the tables made by many at once."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

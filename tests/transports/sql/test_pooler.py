@@ -1,7 +1,5 @@
 """Behind PgBouncer, whose transaction mode gives each transaction another server connection."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Sent on a connection of the driver itself, in a transaction that its user begins and ends."""
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 import sys

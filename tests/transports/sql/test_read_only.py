@@ -1,7 +1,5 @@
 """A server that only reads, as the old one does after a failover."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 

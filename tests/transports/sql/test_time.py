@@ -1,7 +1,5 @@
 """Processes whose clocks are wrong: on a server every instant is by the server's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta

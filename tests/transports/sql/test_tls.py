@@ -1,7 +1,5 @@
 """Over TLS the certificate decides: PostgreSQL and MariaDB with certificates of their own, by each driver."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Sent inside the caller's transaction: what it commits is there, and nothing else."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from datetime import timedelta

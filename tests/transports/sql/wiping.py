@@ -1,7 +1,5 @@
 """Empties the tables of the transport."""
 
-from __future__ import annotations
-
 WIPED = ("message", "binding", "exclusive", "owner", "exchange", "queue")
 WIPE = "; ".join([*(f"DELETE FROM acemq_{table}" for table in WIPED),
                   "UPDATE acemq_meta SET value = '' WHERE name = 'topology'"])  # fmt: skip

@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 10: how a body says that its payload lies elsewhere."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from concurrent.futures import ThreadPoolExecutor

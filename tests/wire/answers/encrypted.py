@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 11: how an encrypted body is laid out, and what is refused about one."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from acemq.codec import BytesCodec, EncryptedCodec, Keyring

@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 1: what a publish writes, and what is made of whatever arrives."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 5: which queue of an ordered set a key goes to."""
 
-from __future__ import annotations
-
 import acemq
 from acemq import AceMQ, OrderedQueue
 from acemq.patterns.base import partition_keys as partition

@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 7: dead letters that go back to where they came from."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 from typing import Any

@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md section 2.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 from unittest.mock import patch

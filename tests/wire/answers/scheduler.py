@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 6: the ladder, and how messages get on, along and off it."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from typing import Any

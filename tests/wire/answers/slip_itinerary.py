@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md section 4: a route of addresses in one JSON header, and which form wins."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from datetime import datetime

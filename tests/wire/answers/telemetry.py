@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md section 14.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress

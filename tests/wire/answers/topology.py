@@ -1,7 +1,5 @@
 """fixtures/wire/CONTRACT.md sections 2 and 3: what is declared, under which names, with which arguments."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any, cast
 

@@ -1,8 +1,6 @@
 """The connections of a watch, which any thread can end. Nothing can cancel a blocked driver, but it returns when its
 socket ends."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -1,7 +1,5 @@
 """The watch of a SQLAlchemy engine. It also covers the copies of that engine which have their own pools."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections.abc import Callable, Generator

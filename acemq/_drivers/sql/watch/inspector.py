@@ -20,8 +20,6 @@ elsewhere. Such waits are reported as `standstill`.
 Time is counted in ticks of about a second, so a process that was itself frozen does not blame the server.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Logins that a watch can give up. A frozen server accepts connections, and some drivers then wait without end."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Keeps one probe on each server that a process uses, because an address may lead to several."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Set
 

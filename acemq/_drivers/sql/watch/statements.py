@@ -9,8 +9,6 @@ A pooler shares its sessions among processes. Behind one, a watch takes no lock 
 can be orphans.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from contextlib import closing
 from contextvars import ContextVar

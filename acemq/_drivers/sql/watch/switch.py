@@ -1,7 +1,5 @@
 """The variable that turns the watch off. The command line checks it, and may lack SQLAlchemy."""
 
-from __future__ import annotations
-
 from acemq._util.urls import parse_bool, read_variable
 
 _SWITCH = "ACEMQ_DATABASE_WATCH"

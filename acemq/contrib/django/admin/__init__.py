@@ -4,8 +4,6 @@ jobs.py       the list and the page of jobs   schedules.py  those of schedules, 
 store_admin.py  what both share               lists.py      filters and paging
 """
 
-from __future__ import annotations
-
 from django.contrib.admin import site
 
 from acemq.contrib.django.admin.jobs import JobAdmin

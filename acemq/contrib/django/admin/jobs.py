@@ -1,7 +1,5 @@
 """The list of jobs, the page of one, and the actions retry and cancel."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from functools import partial

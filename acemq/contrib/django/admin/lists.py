@@ -1,7 +1,5 @@
 """The admin's list and its filters, with rows from a job store in place of a query."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The form of a schedule. It converts the input, and `Jobs.schedules` checks it."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

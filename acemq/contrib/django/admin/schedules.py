@@ -1,7 +1,5 @@
 """The list of schedules, the page of one, and the actions run, pause and resume."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from django.contrib import admin

@@ -1,7 +1,5 @@
 """The base of the admins of jobs and schedules: keys, actions, permissions, and the page for a store that fails."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """The `App` of the project as the commands load it. Each entry of `TASKS` is an attribute of this module."""
 
-from __future__ import annotations
-
 from acemq.app import App, program_of
 from acemq.contrib.django.messages import settings_options, settings_url
 from acemq.contrib.django.project import project_of

@@ -1,7 +1,5 @@
 """Runs a command of acemq from `manage.py`."""
 
-from __future__ import annotations
-
 from argparse import ArgumentParser
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager

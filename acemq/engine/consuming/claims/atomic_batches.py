@@ -4,8 +4,6 @@ Such a batch is only a shortcut. If anything keeps it from succeeding, its deliv
 and each takes the path of a single message. So attempts, halts and dead letters never concern more than one message.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

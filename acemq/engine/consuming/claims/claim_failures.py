@@ -1,7 +1,5 @@
 """Troubles with claims: failures of the store, and long waits. They use up no attempt."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from contextvars import ContextVar
 from typing import Any, Literal

@@ -4,19 +4,15 @@ Unlike the lease of a message, a claim is kept for the whole block. Its handler 
 second one from starting.
 """
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from acemq._util.aio import run_in_driver_loop
 from acemq.core.clock import Clock
 from acemq.core.idempotency import MAX_STORE_CALL_SECONDS
 from acemq.core.lease_standby import LeaseStandby
-
-if TYPE_CHECKING:
-    from acemq.engine.consuming.claims.idempotency import HeldClaim
+lazy from acemq.engine.consuming.claims.idempotency import HeldClaim
 
 _MAX_CONNECTIONS = 4
 

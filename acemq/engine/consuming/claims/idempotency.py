@@ -3,8 +3,6 @@
 See fixtures/wire/CONTRACT.md section 13.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

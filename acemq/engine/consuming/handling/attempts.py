@@ -4,8 +4,6 @@ A dead letter shows the attempt at which it failed. A consumer of its dead-lette
 own, so it counts from that failure.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Consumes messages in batches: one call of the handler for many messages, and an outcome for each."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence

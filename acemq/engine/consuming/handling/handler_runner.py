@@ -3,8 +3,6 @@
 What a handler or a library does to that task, such as cancelling it, affects this message only.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context

@@ -1,7 +1,5 @@
 """Buffer of prefetched deliveries that no handler has started."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque

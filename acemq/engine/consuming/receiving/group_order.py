@@ -3,8 +3,6 @@
 Such a broker gives a group to one consumer at a time, but several of its messages at once.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Collection, Iterable
 from datetime import timedelta

@@ -4,8 +4,6 @@ One timer serves the whole connection. It has no work with brokers that keep a d
 If the timer is late, a `LeaseStandby` steps in.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import Counter, defaultdict

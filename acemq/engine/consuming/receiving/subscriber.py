@@ -1,7 +1,5 @@
 """The subscription of a consumer, and its prefetched deliveries."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum

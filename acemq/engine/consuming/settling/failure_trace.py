@@ -4,8 +4,6 @@ No codec encrypts a header, and a handler may have replaced an error because tha
 has frames and classes, and no text but the reason, which `x-acemq-error` shows anyway.
 """
 
-from __future__ import annotations
-
 from textwrap import dedent
 
 from acemq._util.urls import without_secrets

@@ -10,8 +10,6 @@ message that is still in the broker has become ready before it. Two facts move i
 The broker is asked only when that instant is some seconds old, and the handling of a message pays nothing.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping
 from math import inf

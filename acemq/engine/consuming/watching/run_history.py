@@ -1,7 +1,5 @@
 """The recent runs of one consumer, for operators. They are taken from its counters, so a success costs nothing."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import msgspec

@@ -1,7 +1,5 @@
 """The operations of `acemq.jobs.stores.cancelled` in memory."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The controls of operators, and the retention, in a job store in memory."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The data of a job store in memory, and its changes. No operation awaits, so each one is atomic."""
 
-from __future__ import annotations
-
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta

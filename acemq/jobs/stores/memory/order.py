@@ -1,20 +1,15 @@
 """Locks and dependencies in a job store in memory, by the rules of `acemq.jobs.stores.order`."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from acemq.jobs.stores.memory.rows import JobRow
 from acemq.jobs.stores.order import dependency_failure
 from acemq.jobs.values import DeadReason, JobState, JobView, Until
-
-if TYPE_CHECKING:
-    from acemq.jobs.stores.memory.data import JobData
+lazy from acemq.jobs.stores.memory.data import JobData
 
 
 class JobOrder:

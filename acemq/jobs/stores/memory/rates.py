@@ -1,7 +1,5 @@
 """The rate limits of a job store in memory."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Mapping, Sequence
 from datetime import datetime

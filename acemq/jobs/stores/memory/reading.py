@@ -1,7 +1,5 @@
 """Reads jobs, queues and their history from a job store in memory."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta

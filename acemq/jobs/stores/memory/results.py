@@ -1,7 +1,5 @@
 """Kept results and recorded steps in a job store in memory. They belong to the job's row, and are deleted with it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from itertools import islice

@@ -1,7 +1,5 @@
 """The jobs of a store in memory, and the indexes that a fetch reads."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Schedules of a job store in memory."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Sequence
 

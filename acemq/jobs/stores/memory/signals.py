@@ -1,7 +1,5 @@
 """Signals in a job store in memory, by the rules of `acemq.jobs.stores.signals`."""
 
-from __future__ import annotations
-
 from acemq.jobs.stores.memory.controls import Controls
 from acemq.jobs.stores.signals import accept
 from acemq.jobs.values import JobView, Signal

@@ -1,7 +1,5 @@
 """A job store in the memory of one process."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 

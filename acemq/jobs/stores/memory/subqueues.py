@@ -1,18 +1,14 @@
 """The pending jobs of a store in memory, in the order in which a fetch takes them."""
 
-from __future__ import annotations
-
 import heapq
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from itertools import islice
-from typing import TYPE_CHECKING
 from zlib import crc32
 
-if TYPE_CHECKING:
-    from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
-    from acemq.jobs.values import JobFetchRequest
+lazy from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
+lazy from acemq.jobs.values import JobFetchRequest
 
 _COMPACT_FROM = 64
 """Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""

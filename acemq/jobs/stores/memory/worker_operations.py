@@ -1,7 +1,5 @@
 """The operations of workers on a job store in memory: fetch, start, heartbeat, settle, recover."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta

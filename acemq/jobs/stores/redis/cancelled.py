@@ -1,7 +1,5 @@
 """The operations of `acemq.jobs.stores.cancelled` in Redis."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from datetime import timedelta
 from typing import Literal

@@ -1,7 +1,5 @@
 """The changes that operators and the retention make to a job store in Redis."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Converts values for the script and back. In Lua, times and durations are microseconds, and `None` is no field."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from functools import cache, partial

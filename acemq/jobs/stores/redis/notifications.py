@@ -1,7 +1,5 @@
 """Wakes waiting workers when a step in any process has made jobs due."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reads from a job store in Redis. A long read is many short calls, because a script blocks the server."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Jobs as the script takes and returns them. Every job passes through here, so these conversions are written out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from functools import lru_cache

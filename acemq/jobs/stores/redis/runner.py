@@ -1,7 +1,5 @@
 """Runs the steps of the script, and translates its refusals and the errors of Redis."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Schedules of a job store in Redis."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

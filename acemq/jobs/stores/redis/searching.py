@@ -1,7 +1,5 @@
 """Finds the jobs of a filter, in steps that each read a bounded part of one list."""
 
-from __future__ import annotations
-
 import heapq
 
 from acemq.jobs.stores.redis.encoding import STAMP_LENGTH, stamp, to_datetime

@@ -1,7 +1,5 @@
 """A job store in Redis."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Sequence

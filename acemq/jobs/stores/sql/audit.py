@@ -1,7 +1,5 @@
 """Writes the audit record of an act, in the transaction of that act."""
 
-from __future__ import annotations
-
 import time
 from secrets import token_hex
 from typing import Unpack

@@ -6,8 +6,6 @@ them a job that becomes pending among them. That waits for the next look: a job 
 `acemq/_drivers/sql/looks.py` explains looks and floors.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from operator import attrgetter, itemgetter

@@ -1,7 +1,5 @@
 """The circuit breakers of tasks, which all workers share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import sqlalchemy as sa

@@ -1,7 +1,5 @@
 """The operations of `acemq.jobs.stores.cancelled` in a database."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Sequence
 from datetime import timedelta
 from functools import partial

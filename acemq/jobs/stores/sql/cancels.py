@@ -4,8 +4,6 @@ A caller's transaction may stay open for long. If it locked a job that a worker 
 record its start or end, and all others with it. So it leaves a follow-up, which takes author and note from the audit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import sqlalchemy as sa

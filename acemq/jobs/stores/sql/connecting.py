@@ -1,7 +1,5 @@
 """Refuses a database in which a job could be stored and its end could not."""
 
-from __future__ import annotations
-
 import sqlalchemy as sa
 
 from acemq._drivers.sql.dialects import POSTGRESQL

@@ -1,7 +1,5 @@
 """The changes that operators make. Each call leaves an audit record in the same transaction."""
 
-from __future__ import annotations
-
 import sqlalchemy as sa
 
 from acemq.errors import StaleRevisionError, UnknownQueueError

@@ -3,8 +3,6 @@
 A transaction is never interrupted: a cancelled caller only stops waiting for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """The statements that create the tables, as text for an administrator."""
 
-from __future__ import annotations
-
 import sqlalchemy as sa
 
 from acemq._drivers.sql.ddl import compiled, creating, creating_schema, script

@@ -1,7 +1,5 @@
 """The actions of operators on jobs that have ended."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Container, Mapping, Sequence
 from functools import partial

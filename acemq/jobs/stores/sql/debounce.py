@@ -1,7 +1,5 @@
 """Gives a waiting job the call and the due time of a new job with its dedupe key."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence, Set
 
 import sqlalchemy as sa

@@ -4,8 +4,6 @@ The waits for a job are updated under the lock of its row, which also gets the m
 the mark, or this update finds the end. Each function returns the jobs that another transaction had locked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Collects how runs have ended, and writes all of it at the end of a transaction."""
 
-from __future__ import annotations
-
 import random
 import secrets
 from collections import defaultdict

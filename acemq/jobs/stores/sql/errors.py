@@ -1,7 +1,5 @@
 """Translates errors of a driver. They leave the store only from a transaction of the caller."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 

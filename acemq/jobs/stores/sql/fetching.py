@@ -6,8 +6,6 @@ circuit breaker or unknown to the worker costs nothing, and hides no other.
 On PostgreSQL with an async engine, the store first tries the faster fetch of `postgresql.py`.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import lru_cache

@@ -11,8 +11,6 @@ Four kinds are stored instead, in the same transaction, and the next fetch of an
 A follow-up only names what to look at. It is safe to handle one late, or twice.
 """
 
-from __future__ import annotations
-
 import secrets
 from typing import Any
 

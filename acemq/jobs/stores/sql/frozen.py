@@ -4,8 +4,6 @@ They would keep other workers from its jobs. Between two statements, a time limi
 That of PostgreSQL does not run once a statement is prepared, or while its rows are sent, so the recovery ends those.
 """
 
-from __future__ import annotations
-
 import logging
 
 import sqlalchemy as sa

@@ -6,8 +6,6 @@ costs no index an entry. Older versions store null too, so the header decides wh
 The index `turns` has the jobs that are due. Later ones stay in the index `later` until a fetch admits them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Stores new jobs, with their dedupe keys and tags."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """Runs single statements on the driver's own connection, as a transaction of SQLAlchemy takes three round trips."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Knows the version of a store's tables, and the schema that their statements name."""
 
-from __future__ import annotations
-
 import time
 
 import sqlalchemy as sa

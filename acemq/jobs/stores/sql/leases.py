@@ -1,7 +1,5 @@
 """Starts jobs, renews their leases, and tells workers what they must react to."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

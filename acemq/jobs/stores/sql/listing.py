@@ -1,7 +1,5 @@
 """Lists, counts and groups for operators."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta

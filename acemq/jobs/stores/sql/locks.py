@@ -6,8 +6,6 @@ under that row's lock. Of two concurrent changes, the second look therefore sees
 Each look writes that row, even if it changes nothing. The statements `SUCCEED_AND_PASS_ON` and `PASS_ON` rely on this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from functools import lru_cache
 from typing import Any

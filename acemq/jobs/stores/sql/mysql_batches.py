@@ -4,8 +4,6 @@ Their drivers send an UPDATE or a DELETE once for each row. With a list of keys 
 table, and wait for locked rows that are not in the list. A join in a fixed order touches only the rows that it names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 import sqlalchemy as sa

@@ -1,7 +1,5 @@
 """Wakes workers when there may be work for them. A notification that is lost costs one poll interval, and no job."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The calls of a job store in a database that read, and those of schedules and operators."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial

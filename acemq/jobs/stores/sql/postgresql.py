@@ -1,7 +1,5 @@
 """The frequent steps on PostgreSQL with an async engine, each in one round trip."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping, Sequence
 from datetime import timedelta

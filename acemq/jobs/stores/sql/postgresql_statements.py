@@ -6,8 +6,6 @@ The statements leave the planner one index to choose. Its statistics do not show
 stay in the partial indexes while any transaction keeps an old snapshot.
 """
 
-from __future__ import annotations
-
 from sqlalchemy.dialects.postgresql.base import PGDialect
 
 from acemq._drivers.sql.dialects import POSTGRESQL

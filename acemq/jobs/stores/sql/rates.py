@@ -4,8 +4,6 @@ The starts of a limit are numbered. Under a limit of 100, start number 350 needs
 check reads as many rows as there are jobs to start, however high the limit is.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta

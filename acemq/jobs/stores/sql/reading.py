@@ -1,7 +1,5 @@
 """Reads the records of jobs, attempts, workers and circuit breakers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Kept results of jobs, and their recorded steps. Each has a table of its own."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

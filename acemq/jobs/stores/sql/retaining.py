@@ -1,7 +1,5 @@
 """Deletes what is older than the retention."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any

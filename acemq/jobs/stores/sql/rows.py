@@ -3,8 +3,6 @@
 Damaged times, tags and headers raise no error: one row that was edited by hand would fail each fetch of its queue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache

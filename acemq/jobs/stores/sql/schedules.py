@@ -1,7 +1,5 @@
 """Schedules of a job store in a database. Every write first locks the row of its schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 

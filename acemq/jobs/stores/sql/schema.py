@@ -1,7 +1,5 @@
 """Creates and checks the tables."""
 
-from __future__ import annotations
-
 from uuid import uuid4
 
 import msgspec

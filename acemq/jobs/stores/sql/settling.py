@@ -1,7 +1,5 @@
 """Settles runs, recovers the jobs of lost workers, and keeps idempotency claims."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta

@@ -7,8 +7,6 @@ A timeout waits for the transaction that has written a signal. The time of the r
 signal that the timeout has missed is late by its receipt too.
 """
 
-from __future__ import annotations
-
 import sqlalchemy as sa
 from msgspec.structs import asdict
 from sqlalchemy.exc import IntegrityError

@@ -1,7 +1,5 @@
 """Ends one plain job on PostgreSQL in one statement of the caller's transaction, as under `once`."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Stores one plain job on PostgreSQL in one short statement, for a caller that waits for each round trip."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache, partial

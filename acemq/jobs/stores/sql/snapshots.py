@@ -1,7 +1,5 @@
 """Lets a caller's transaction on MariaDB write a job that another one has changed since its snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
 

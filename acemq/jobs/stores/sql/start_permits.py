@@ -4,8 +4,6 @@ A permit is valid while `alive_until` in the row of its worker is what the heart
 locks that row. So a change of the row waits for a fetch under way, and no later one starts a job with that permit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from operator import itemgetter

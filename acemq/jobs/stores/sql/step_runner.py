@@ -1,7 +1,5 @@
 """Opens the database of a job store, and runs its steps."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A job store in a database."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from copy import deepcopy

@@ -6,8 +6,6 @@ An enqueue does not lock the row that it finds, and may commit much later. So an
 the negative time as its `nonce`. Fetches still read a marked row, but an enqueue adds a new one.
 """
 
-from __future__ import annotations
-
 from operator import itemgetter
 
 import sqlalchemy as sa

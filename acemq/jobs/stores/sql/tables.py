@@ -3,8 +3,6 @@
 Times are microseconds since 1970, UTC. `rank_key` is the negative priority, so that indexes ascend.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any

@@ -1,7 +1,5 @@
 """One transaction on the tables of a job store, on any database."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -20,8 +20,6 @@ has its own cursor, which moves only while the task has room. With a shared curs
 the same groups each time that this task has no room.
 """
 
-from __future__ import annotations
-
 import random
 from bisect import bisect_left
 from collections import Counter

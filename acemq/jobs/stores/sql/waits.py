@@ -1,7 +1,5 @@
 """Writes what a new or requeued job waits for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import sqlalchemy as sa

@@ -1,7 +1,5 @@
 """Makes suspended jobs due when their signals have come."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 import sqlalchemy as sa

@@ -1,7 +1,5 @@
 """A child process, as its worker sees it."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import subprocess

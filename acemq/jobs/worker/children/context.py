@@ -1,7 +1,5 @@
 """The `JobContext` of a function that runs in a child process."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Hooks by which an integration, such as that for Django, prepares child processes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 HOOKS: list[tuple[Callable[..., object], tuple[object, ...]]] = []

@@ -1,7 +1,5 @@
 """The messages between a worker and its child. Values of the program are pickled apart, as they may not load."""
 
-from __future__ import annotations
-
 import pickle
 import threading
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Pickle for values between a worker and its child, extended to task functions, exceptions and the main module."""
 
-from __future__ import annotations
-
 import io
 import pickle
 import sys

@@ -3,8 +3,6 @@
 The worker gives that child no other job, so a late signal harms none.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Starts a child process, and ties it to the life of the worker. All that differs between systems is here."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Sees what code leaves in the open `atomic()` blocks of its thread. This module imports nothing of Django."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager

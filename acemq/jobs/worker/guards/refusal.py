@@ -1,7 +1,5 @@
 """The error for a step that leaves a write or a lock in the transaction of its task."""
 
-from __future__ import annotations
-
 from acemq.errors import FatalError
 
 

@@ -1,7 +1,5 @@
 """Tells whether a step leaves a write or a lock in a session or connection of SQLAlchemy."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Container, Generator, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial

@@ -6,8 +6,6 @@ session is empty before and after the attempt, and no other object has changed. 
 counts as changed.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from operator import is_

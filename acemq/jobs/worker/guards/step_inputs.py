@@ -1,7 +1,5 @@
 """Finds the objects that the call of a step was given, and the sessions and connections within objects."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """`job.results`: the results of the jobs in `after=`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """A job whose idempotency key another job has. Its sender may know only this one, and send it the other's signals."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import cast
 

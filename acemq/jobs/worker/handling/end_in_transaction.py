@@ -1,12 +1,13 @@
 """`finish_in`: the success of a job, written in a transaction of its handler."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from msgspec import UNSET
+lazy from sqlalchemy import Connection
+lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+lazy from sqlalchemy.orm import Session
 
 from acemq._util.inspection import has_sqlalchemy
 from acemq.errors import CapabilityError, FatalError
@@ -17,13 +18,7 @@ from acemq.jobs.worker import guards as _guards
 from acemq.jobs.worker.children.context import refuse_finish_in
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.branches import Suspended
-
-if TYPE_CHECKING:
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
-
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 
 class EndInTransaction:

@@ -1,7 +1,5 @@
 """The three ways to call a job's handler: as a coroutine, in a thread, and in a child process."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging
@@ -9,7 +7,6 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable
 from concurrent import futures
 from functools import partial
-from typing import TYPE_CHECKING
 
 from acemq._util.aio import shielded
 from acemq.engine.dependencies import is_success
@@ -23,10 +20,8 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.plain_context import PlainContext
 from acemq.jobs.worker.settling.failures import BUSY_DELAY
 from acemq.jobs.worker.workflow.branches import Suspended
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
-    from acemq.jobs.worker.workflow.steps import Steps
+lazy from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.workflow.steps import Steps
 
 log = logging.getLogger("acemq")
 

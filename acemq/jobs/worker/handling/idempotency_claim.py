@@ -1,7 +1,5 @@
 """The claim of a job's idempotency key, which decides whether its handler runs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from hashlib import sha256

@@ -4,8 +4,6 @@ The steps come first. `RunLimit` has the time limit, a `JobHandlerCall` the plac
 `Workflow` its steps and waits, and `OwnEnd` the transaction in which it ends its own job.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -14,7 +12,12 @@ from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+lazy from opentelemetry.trace import Span
+lazy from sqlalchemy import Connection
+lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+lazy from sqlalchemy.orm import Session
 
 from acemq._drivers.sentry import SentryScope, enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
@@ -58,14 +61,7 @@ from acemq.jobs.worker.settling.failures import BUSY_DELAY, Abandoned, decide, i
 from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, is_suspension, note_branch
 from acemq.jobs.worker.workflow.findings import WorkflowFindings
 from acemq.jobs.worker.workflow.workflow import Workflow
-
-if TYPE_CHECKING:
-    from opentelemetry.trace import Span
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
-
-    from acemq.jobs.worker.handling.other_builds import LeftJobs
+lazy from acemq.jobs.worker.handling.other_builds import LeftJobs
 
 type OnEnd = Callable[[JobRun, object], None]
 """Takes a run that has ended, and the value or error of its handler."""

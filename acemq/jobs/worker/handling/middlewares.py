@@ -1,18 +1,15 @@
 """The middlewares and the span around a job's handler."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, cast
+from typing import cast
+
+lazy from opentelemetry.trace import Span
 
 from acemq.core.ack import Ack
 from acemq.engine.telemetry import within_span
 from acemq.jobs.tasks.context import JobContext, Middleware
 from acemq.jobs.values import JobOutcome
-
-if TYPE_CHECKING:
-    from opentelemetry.trace import Span
 
 
 async def call_through(

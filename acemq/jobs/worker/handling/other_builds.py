@@ -8,8 +8,6 @@ A job of a higher version waits without a limit, like one whose task the worker 
 running, and only be busy with a backlog.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 from math import inf

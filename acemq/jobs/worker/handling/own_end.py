@@ -1,16 +1,12 @@
 """The state of a transaction in which a handler ends its own job, by `finish_in` or under `once`."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from acemq.engine.dependencies import is_success
 from acemq.errors import FatalError
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.guards import FinishInSession
+lazy from acemq.jobs.worker.guards import FinishInSession
 
 
 class EndingTransaction(Protocol):

@@ -3,21 +3,17 @@
 That call cannot fail at once, as the function may return the coroutine, or pass it to an event loop.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Coroutine
 from datetime import datetime
 from functools import wraps
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq._util.aio.portal import is_in_a_loop
 from acemq.errors import FatalError
 from acemq.jobs.tasks.context import JobContext
 from acemq.jobs.values import FetchedJob
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 
 def _noted(method: Callable[..., Any]) -> Any:

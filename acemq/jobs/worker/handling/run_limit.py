@@ -1,7 +1,5 @@
 """The time limit of one run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from datetime import timedelta

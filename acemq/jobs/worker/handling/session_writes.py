@@ -1,7 +1,5 @@
 """Tells whether a rollback of a SQLAlchemy session would lose writes."""
 
-from __future__ import annotations
-
 from typing import Self
 from weakref import ref
 

@@ -1,7 +1,5 @@
 """Threads for the plain functions of a worker."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable

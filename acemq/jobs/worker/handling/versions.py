@@ -1,7 +1,5 @@
 """Keeps a worker from a job that a higher version of its task has enqueued or run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from acemq.errors import StoreError

@@ -1,10 +1,8 @@
 """The last write of a transaction under `once`: the entry of a step, or the end of a task's job."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import Any, NoReturn, cast
 
 from acemq._util.aio import wait_until_done
 from acemq._util.inspection import implements
@@ -14,10 +12,9 @@ from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.stores.port import FrameworkJobStore, TransactionalSteps, WriteWatch
 from acemq.jobs.values import EncodedResult, Succeed
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
-    from acemq.patterns.once.place import Place
+lazy from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.handling.session_writes import SessionWatch
+lazy from acemq.patterns.once.place import Place
 
 
 class Record:
@@ -129,8 +126,6 @@ class TaskRecord(Record):
         if implements(store := self.worker.store, FrameworkJobStore):
             block = store.open_block()
             return nullcontext() if block is None else block.watching()
-        from acemq.jobs.worker.handling.session_writes import SessionWatch  # That module needs SQLAlchemy.
-
         return SessionWatch(within)
 
     def write(self, result: object, within: Any) -> None:

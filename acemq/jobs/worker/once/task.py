@@ -1,10 +1,8 @@
 """A task whose function has `once`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from acemq._util.inspection import as_one_partial, signature_of
 from acemq.errors import TaskDefinitionError
@@ -12,11 +10,9 @@ from acemq.jobs.tasks.context import DirectCall, current_job, run_of
 from acemq.jobs.tasks.enqueueing import Enqueuer
 from acemq.jobs.tasks.task import Task, TaskOptions
 from acemq.jobs.worker.once.records import TaskRecord
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
-    from acemq.jobs.worker.once.claim import JobFunction
-    from acemq.jobs.worker.once.function import OnceInJobs
+lazy from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.once.claim import JobFunction
+lazy from acemq.jobs.worker.once.function import OnceInJobs
 
 
 class OnceTask(Task[..., Any]):

@@ -1,7 +1,5 @@
 """What surrounds the call of a saga's function: copies of the results, a time limit, and a check of its kind."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import inspect

@@ -4,15 +4,13 @@ The store would bury a job at a limit of attempts or age, also a half done one. 
 module applies them to each step.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import nullcontext
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -47,9 +45,7 @@ from acemq.jobs.worker.sagas.calls import ResultCopies, begin_call, copy_of, tim
 from acemq.jobs.worker.settling.failures import decide, describe, is_sure_retry
 from acemq.jobs.worker.workflow.step_codec import StepCodec, are_handles
 from acemq.patterns.saga import StepDefinition, error_of
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.once.claim import JobFunction
+lazy from acemq.jobs.worker.once.claim import JobFunction
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""

@@ -1,7 +1,5 @@
 """Tells the circuit breakers in the store how runs have ended: failures at once, successes once a second."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence

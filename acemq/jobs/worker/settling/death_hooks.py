@@ -4,8 +4,6 @@ Any process can bury a job, and can be killed right after that. So workers read 
 gives its hook one id, which keeps several workers from storing it twice.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from acemq.core.clock import sleep

@@ -1,7 +1,5 @@
 """Decides the outcome of a run: success, retry or dead letter."""
 
-from __future__ import annotations
-
 import logging
 import math
 import shlex

@@ -1,7 +1,5 @@
 """Logs, diagnostics, metrics and ends of spans of a worker."""
 
-from __future__ import annotations
-
 import asyncio
 import traceback
 from collections.abc import Sequence

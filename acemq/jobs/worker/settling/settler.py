@@ -1,7 +1,5 @@
 """Records the outcomes of runs. Runs that end during one settlement share the transaction of the next."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque

@@ -1,7 +1,5 @@
 """Renews the leases of a worker's jobs, and learns which of them are lost or to be cancelled."""
 
-from __future__ import annotations
-
 import random
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Recovery, retention and reading the lag. Every worker does these for the whole store, without a leader."""
 
-from __future__ import annotations
-
 import logging
 import random
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,7 +1,5 @@
 """Sends a worker's overdue heartbeats from the thread of a `LeaseStandby`."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, closing, nullcontext

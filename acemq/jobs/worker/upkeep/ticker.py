@@ -3,8 +3,6 @@
 A declared schedule belongs to the programs that declare it. Other workers only report it if it is overdue.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Generator

@@ -6,8 +6,6 @@ long, so it does not lock the job. The key of the record keeps two runs from com
 Any other step may only read there, and is recorded as usual. A rollback undoes none of its work.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import NoReturn

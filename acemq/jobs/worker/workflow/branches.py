@@ -1,7 +1,5 @@
 """The tasks of one call of a handler, and how a suspension ends them."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Container, Iterator, Sequence
@@ -13,9 +11,9 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
+lazy from acemq.jobs.worker.workflow.timer_order import TimerOrder
 
 if TYPE_CHECKING:
-    from acemq.jobs.worker.workflow.timer_order import TimerOrder
     from acemq.jobs.worker.workflow.timers import BranchTimer
 
 type AnyTask = asyncio.Task[Any]

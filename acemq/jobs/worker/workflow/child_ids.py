@@ -1,12 +1,10 @@
 """Keeps a step that runs again from enqueueing its jobs twice."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, NoReturn
+from typing import NoReturn
 
 import msgspec
 from msgspec.structs import replace
@@ -19,9 +17,7 @@ from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 from acemq.jobs.values import NewJob
 from acemq.jobs.worker.workflow.earlier_calls import EarlierCalls, EnqueuedCall
 from acemq.jobs.worker.workflow.journal import Journal
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.context import WorkerContext
 
 log = logging.getLogger("acemq")
 

@@ -1,11 +1,9 @@
 """The wait for the ends of other jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from msgspec.structs import replace
 
@@ -29,10 +27,8 @@ from acemq.jobs.tasks.task import Task, TaskOptions
 from acemq.jobs.values import JobRecord, Signal
 from acemq.jobs.worker.workflow.child_results import NO_RESULT, SHORTEST_INTERVAL, ChildResults
 from acemq.jobs.worker.workflow.journal import Journal
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 
 class AwaitedJobs:

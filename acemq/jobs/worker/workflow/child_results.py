@@ -1,11 +1,8 @@
 """Copies the results of children into their parent's journal, before the retention deletes them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING
 
 from acemq._util.inspection import implements
 from acemq.jobs.stores import JobStateReader, JobStore
@@ -13,9 +10,7 @@ from acemq.jobs.tasks.child_records import CHILD_RESULT
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.values import EncodedResult, JobRecord, JobState
 from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.context import WorkerContext
 
 LONGEST_INTERVAL = timedelta(hours=12)
 SHORTEST_INTERVAL = timedelta(seconds=5)

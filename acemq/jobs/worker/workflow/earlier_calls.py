@@ -4,15 +4,13 @@ A call is known by its task, arguments and options. By its position, a run that 
 jobs. So a call that differs is another job, unless it has a dedupe key, which stands for the differences.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import is_dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -24,9 +22,7 @@ from acemq.jobs.tasks.arguments import is_default, read_untyped
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import JobRecord, NewJob
 from acemq.jobs.worker.workflow.journal import Journal
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.context import WorkerContext
 
 SAME_TIME_SECONDS = 60
 """Due times that are so close count as the same, since a step may compute them from the clock."""

@@ -1,7 +1,5 @@
 """What the workflow or saga of a run has found out. The settlement needs it after the `Workflow` is gone."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any

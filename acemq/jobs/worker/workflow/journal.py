@@ -1,7 +1,5 @@
 """The records of a job, as one run reads and writes them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import defaultdict
@@ -9,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from operator import attrgetter
-from typing import TYPE_CHECKING, NoReturn, TypedDict, Unpack
+from typing import NoReturn, TypedDict, Unpack
 
 import msgspec
 
@@ -20,10 +18,8 @@ from acemq.jobs.formats.notes import Note, NoteKind, Stamp, notes_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import FINAL, NOTES, Entries, as_entry, is_progress
 from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 

@@ -1,7 +1,5 @@
 """The names of the steps and waits that a run has come to."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from acemq.errors import FatalError

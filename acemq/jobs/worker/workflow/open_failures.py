@@ -7,8 +7,6 @@ A cleanup in `finally` looks just like a refund. So a call that comes while the 
 not begin until the retries of the task are used up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Once a handler has branches, each call and each outcome gets a note. A later run
 calls and outcomes with an earlier note. So a step that came too late for a race or a timeout does so again.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field

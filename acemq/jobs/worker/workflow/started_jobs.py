@@ -1,20 +1,16 @@
 """The children whose handles the steps of a run have returned. A wait for them may come long after their ends."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from datetime import datetime, timedelta
 from operator import methodcaller
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.values import JobView
 from acemq.jobs.worker.workflow.child_results import LONGEST_INTERVAL, ChildResults, is_collected
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.step_codec import are_handles
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.context import WorkerContext
+lazy from acemq.jobs.worker.context import WorkerContext
 
 
 class StartedJobs:

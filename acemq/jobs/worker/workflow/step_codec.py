@@ -1,7 +1,5 @@
 """The results of steps: those of any function, and the handles of jobs that the step has enqueued."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, get_args, get_origin
 

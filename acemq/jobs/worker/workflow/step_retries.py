@@ -1,10 +1,7 @@
 """The retries of a step that has a policy of its own. The notes of the job keep them across runs."""
 
-from __future__ import annotations
-
 import copy
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
@@ -22,10 +19,8 @@ from acemq.jobs.values import Retry
 from acemq.jobs.worker.settling.failures import GivenUp, decide
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.turns import BranchTurns
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
-    from acemq.jobs.worker.workflow.steps import Step
+lazy from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.workflow.steps import Step
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""

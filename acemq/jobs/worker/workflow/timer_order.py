@@ -7,8 +7,6 @@ A replay cuts ticks short only in a branch whose steps wait for them. Other time
 take their real time, because they may pace or limit calls outside of steps. A loop in the background keeps no order.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Callable, Iterable

@@ -4,8 +4,6 @@ asyncio does not say that a timeout has passed, so a worker wraps the event loop
 runs. That changes nothing until a handler has both branches and steps. See `timer_order`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack

@@ -11,15 +11,13 @@ things happens that is possible:
 6. If no step runs, the handler is left, and the job is suspended.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from contextvars import copy_context
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple, NoReturn
 from weakref import WeakSet
 
 from msgspec.structs import replace
@@ -46,9 +44,7 @@ from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
 from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits, outer_timeout_error
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 

@@ -6,11 +6,8 @@ refusal, or a call that has followed the outcome of a branch, since the replay m
 Other records hold it up only while a younger worker that has run the job is alive, as during a roll-out.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from acemq.core.builds import LONGEST_PAUSE
 from acemq.errors import UnreadableResultError
@@ -21,9 +18,7 @@ from acemq.jobs.values import AttemptRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.replay import HandlerReplay
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.handling.job_run import JobRun
+lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 

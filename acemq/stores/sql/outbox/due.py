@@ -4,8 +4,6 @@ Much of it steers the query planners. An outbox is nearly empty most of the time
 that was chosen for the empty table would read the whole backlog at each fetch.
 """
 
-from __future__ import annotations
-
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS
 

@@ -1,7 +1,5 @@
 """The figures of the pending records of an outbox: their query, and how its row is read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -14,8 +14,6 @@ is made the less often, the longer it takes.
     is released by an operator        by the next complete look
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from math import inf

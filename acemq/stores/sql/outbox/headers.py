@@ -1,7 +1,5 @@
 """Headers of an outbox record as JSON. Types that JSON lacks are objects with one key that begins with `$`."""
 
-from __future__ import annotations
-
 import base64
 import json
 import math

@@ -14,8 +14,6 @@ to several destinations take turns, in any order of their sends. Later keys take
 PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`, where each kind has its own range.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from functools import lru_cache, partial

@@ -1,7 +1,5 @@
 """Leases the due rows of an outbox table, in the way that suits each database."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import AsyncGenerator, Callable, Sequence

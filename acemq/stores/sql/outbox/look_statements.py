@@ -1,7 +1,5 @@
 """The statements that find the floors of an outbox on PostgreSQL. `floors.py` explains them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from sqlalchemy import TextClause

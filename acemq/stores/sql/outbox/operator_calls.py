@@ -1,7 +1,5 @@
 """The calls with which an operator inspects and repairs an outbox table."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Reads a record from a row of an outbox table. Another program may have written the row, so no column is trusted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

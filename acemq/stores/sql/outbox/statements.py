@@ -23,8 +23,6 @@ A running relay fills the rest of its batch with the *following* records: those 
 takes. It publishes each after the confirm of the one before. To all other relays, they wait behind a leased record.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from string import digits

@@ -1,7 +1,5 @@
 """An outbox in a table beside the application's own, written within the application's transactions."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta

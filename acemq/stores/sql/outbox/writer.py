@@ -1,7 +1,5 @@
 """Writes records to an outbox table, through the connection of any library. `inserts.py` explains the locks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any

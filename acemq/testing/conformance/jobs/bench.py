@@ -1,7 +1,5 @@
 """Workbench of a scenario for job stores: handles, short methods for its steps, and the census at its end."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Awaitable, Callable, Collection, Sequence

@@ -1,7 +1,5 @@
 """Group I: circuit breakers, and claims of idempotency keys."""
 
-from __future__ import annotations
-
 from acemq.jobs.values import (
     Breaker,
     BreakerReport,

@@ -1,7 +1,5 @@
 """Scenarios for the options of one call that need the store: expiry and debounce."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Group F: what operators change, and the audit of it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Group G: dead jobs are read, edited, requeued and purged."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from itertools import product

@@ -1,7 +1,5 @@
 """Jobs wait for others, die with them, and come back with them."""
 
-from __future__ import annotations
-
 import pytest
 
 from acemq.errors import JobRefusedError

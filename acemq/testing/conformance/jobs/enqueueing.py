@@ -1,7 +1,5 @@
 """Group A: accepted jobs, dedupe keys, limits, and the caller's transaction."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Group C: leases, and fencing tokens that keep a run that has lost its job from changing it."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Group B: which jobs a fetch gives to a worker, and in which order."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import Counter

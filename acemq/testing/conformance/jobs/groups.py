@@ -1,7 +1,5 @@
 """Fair shares: the groups of a queue take turns, and each can be capped. A round may have any start and order."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, cast
 

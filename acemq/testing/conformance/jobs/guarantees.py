@@ -1,7 +1,5 @@
 """Table of what each job store guarantees, made from reports."""
 
-from __future__ import annotations
-
 from acemq.testing.conformance.guarantees import GuaranteeRow
 
 JOB_ROWS: tuple[GuaranteeRow, ...] = (

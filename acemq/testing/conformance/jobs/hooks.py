@@ -1,18 +1,15 @@
 """Hooks of the suite for job stores: the author supplies the factory, and what only that store can do."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, ClassVar, NoReturn
+from typing import ClassVar, NoReturn
+
+lazy from sqlalchemy import Engine
+lazy from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq.core.clock import MovableClock
 from acemq.jobs.stores import JobStore
 from acemq.testing.conformance.hooks import NotSupplied
 from acemq.testing.conformance.tcp_faults import TcpFaults
-
-if TYPE_CHECKING:
-    from sqlalchemy import Engine
-    from sqlalchemy.ext.asyncio import AsyncEngine
 
 
 class JobStoreHooks:

@@ -1,7 +1,5 @@
 """Group K: lost connections, cancelled calls, and transactions that their callers keep open."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

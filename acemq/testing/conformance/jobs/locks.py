@@ -1,7 +1,5 @@
 """Jobs with one lock run one at a time, the oldest first."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 from acemq.jobs.stores import JobStore

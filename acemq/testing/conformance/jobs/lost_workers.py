@@ -1,7 +1,5 @@
 """Group E: jobs of lost workers."""
 
-from __future__ import annotations
-
 import asyncio
 
 from acemq.jobs.stores import JobStore

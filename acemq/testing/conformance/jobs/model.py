@@ -1,7 +1,5 @@
 """A job store in the plainest possible code, with which a random run compares the store under test."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta

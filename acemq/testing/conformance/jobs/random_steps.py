@@ -1,7 +1,5 @@
 """The last scenario of group J: random steps on the store and on a model of it."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from datetime import timedelta

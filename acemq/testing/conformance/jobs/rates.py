@@ -1,7 +1,5 @@
 """Rate limits of tasks and queues."""
 
-from __future__ import annotations
-
 import random
 from datetime import datetime
 

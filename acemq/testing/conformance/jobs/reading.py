@@ -1,7 +1,5 @@
 """Group J: what can be read, how long it is kept, notifications, and the life of a store."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """Failed steps of a workflow: how an operator sees them, and has them repeated."""
 
-from __future__ import annotations
-
 from acemq.jobs.stores.signals import NOTES, as_entry
 from acemq.jobs.values import DeadReason, FencedId, JobRepair, JobState, JobView, Requeue, Snooze
 from acemq.testing.conformance.jobs.bench import DAY, FAILURE, HOUR, OPERATOR, START, Bench

@@ -1,7 +1,5 @@
 """Kept results and recorded steps."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Group J: the retention of one queue and of dead jobs, the lease for deleting, and the audit of revealed arguments."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs one scenario for a job store in an event loop of its own."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -1,7 +1,5 @@
 """Short functions for the steps of the scenarios for schedules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

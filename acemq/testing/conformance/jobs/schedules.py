@@ -1,7 +1,5 @@
 """Group H: how schedules are stored, changed, read and deleted."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Group D: how a run ends."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Suspended jobs, and the signals that wake them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, cast
 

@@ -9,8 +9,6 @@ scenario a census checks that every accepted job is in exactly one place. A scen
 does not declare is skipped.
 """
 
-from __future__ import annotations
-
 from acemq.testing.conformance.jobs.breakers_and_claims import KeyScenarios
 from acemq.testing.conformance.jobs.call_options import CallOptionScenarios
 from acemq.testing.conformance.jobs.controls import ControlScenarios

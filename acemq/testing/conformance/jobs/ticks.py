@@ -1,7 +1,5 @@
 """Group H: ticks and manual runs of schedules."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial

@@ -4,8 +4,6 @@ Each version is a file of statements for each database, `NNN_*.sql`, and only ad
 continues to work. MySQL uses the files of MariaDB.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """`python -m acemq.transports.sql.schema postgresql`: print the statements that make the tables."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

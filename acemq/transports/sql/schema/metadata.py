@@ -1,7 +1,5 @@
 """The tables of the transport as SQLAlchemy metadata, for Alembic."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import sqlalchemy as sa

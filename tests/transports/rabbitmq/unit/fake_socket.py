@@ -1,7 +1,5 @@
 """An `AmqpProtocol` on a fake socket, channel handlers that record, and a sample of a broker's stream."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ So must tests/transports/rabbitmq: a virtual host is named, a paused consumer re
 aiormq cannot read.
 """
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import inspect

@@ -1,7 +1,5 @@
 """One answer serves both sockets of a connection, and none of them twice."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The broker's words on what it has otherwise, as findings."""
 
-from __future__ import annotations
-
 import pytest
 
 from acemq.core.topology import Declaration, Finding, check_drift

@@ -1,7 +1,5 @@
 """What is said of one queue, by what it was declared with."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

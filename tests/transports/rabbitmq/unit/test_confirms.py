@@ -1,7 +1,5 @@
 """The table of confirms: every publish gets its own answer, and only one."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

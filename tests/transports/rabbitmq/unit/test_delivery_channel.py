@@ -1,7 +1,5 @@
 """From frames to deliveries, those included that cannot be taken apart."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """The queue that stands for the right to be the only consumer: its name is the same in every version."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Header tables, with pamqp as the oracle for what both can carry."""
 
-from __future__ import annotations
-
 import math
 import struct
 from collections.abc import Mapping

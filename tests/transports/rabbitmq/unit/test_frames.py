@@ -1,7 +1,5 @@
 """Our frames, as pamqp reads them, and pamqp's, as we read them."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

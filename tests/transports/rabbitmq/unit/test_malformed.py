@@ -1,7 +1,5 @@
 """Whatever a broker sends, in whatever pieces: the same deliveries, or one clear end of the link."""
 
-from __future__ import annotations
-
 import tracemalloc
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """The tap: however the bytes are cut, each frame reaches whom it is meant for, once and in order."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 

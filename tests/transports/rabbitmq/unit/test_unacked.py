@@ -1,7 +1,5 @@
 """Acknowledgements put together: nothing unsettled is ever covered, nothing settled is forgotten."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """When a lease is over is known without a look at each of them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta
 from pathlib import Path

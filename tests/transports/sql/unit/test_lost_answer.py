@@ -1,7 +1,5 @@
 """A settlement whose answer was lost: what is known of it, and what is not."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 from typing import Any

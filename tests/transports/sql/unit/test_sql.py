@@ -1,7 +1,5 @@
 """What a database's URL may say, what its errors mean, and the tables as they are printed; no database is asked."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`manage.py acemq`: all commands of `acemq`, on the `App` and the tasks of the project."""
 
-from __future__ import annotations
-
 import re
 from argparse import REMAINDER, ArgumentParser
 from functools import partial
@@ -18,6 +16,8 @@ from acemq.contrib.django.project import main_project
 from acemq.contrib.django.service import databases, named_app
 from acemq.errors import AcemqError
 from acemq.jobs.worker.options import WorkerSettings
+lazy from acemq.cli.command import SHARED_OPTIONS
+lazy from acemq.cli.jobs.working import check_django_pools
 
 _PROGRAM = re.compile(r" (--app )?acemq\.contrib\.django\.[\w.]+:\S+")
 
@@ -45,8 +45,6 @@ class Command(BaseCommand):
             AS_TYPED.reset(token)
 
     def _check_worker(self, backend: str) -> None:
-        from acemq.cli.jobs.working import check_django_pools
-
         self.check()
         try:
             for work in app.program_of(apps.app_with_tasks(backend)).workers:
@@ -60,8 +58,6 @@ class Command(BaseCommand):
 
 def _with_program(words: list[str], backend: str) -> list[str]:
     """Name the project behind the name of the command, unless the user has given `--app`."""
-    from acemq.cli.command import SHARED_OPTIONS
-
     import_module("acemq.cli.commands")  # This registers the options.
     program = program_of(backend) if words[0] in ("jobs", "schedules") else f"{apps.__name__}:{backend}"
     for end in range(len(words), 0, -1):

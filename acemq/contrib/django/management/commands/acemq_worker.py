@@ -1,7 +1,5 @@
 """`manage.py acemq_worker`: `acemq jobs work` for the tasks of the project."""
 
-from __future__ import annotations
-
 import logging
 from argparse import SUPPRESS, ArgumentParser
 from contextlib import suppress
