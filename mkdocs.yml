@@ -163,7 +163,6 @@ nav:
           - reference/message-format.md
           - reference/glossary.md
           - reference/job-queues.md
-          - reference/upgrading.md
           - reference/old-data.md
           - reference/extending.md
       - Evidence:
