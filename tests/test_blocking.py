@@ -612,7 +612,7 @@ with acemq.blocking.connect("memory://") as mq:
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")
 def test_a_forked_process_has_nothing_to_close_and_is_told_to_connect_again() -> None:
-    # Python 3.12 warns of the fork itself: threads run.
+    # Python warns of the fork itself: threads run.
     command = [sys.executable, "-W", "ignore", "-c", FORKED]
     assert subprocess.run(command, check=True, cwd=ROOT, timeout=30, stderr=subprocess.PIPE).stderr == b""
 

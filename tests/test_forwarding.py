@@ -77,7 +77,7 @@ async def test_a_method_that_is_set_to_none_is_missing(mq: AceMQ) -> None:
 
 @pytest.mark.full
 def test_no_module_asks_isinstance_about_a_protocol() -> None:
-    """Since Python 3.12 it does not see what a wrapper forwards. `implements` does."""
+    """It does not see what a wrapper forwards. `implements` does."""
     sources = {path: path.read_text() for path in Path(acemq.__file__).parent.rglob("*.py")}
     protocols = {name for text in sources.values() for name in re.findall(r"@runtime_checkable\nclass (\w+)", text)}
     assert "OutboxKeeper" in protocols

@@ -57,6 +57,28 @@ def test_all_listed_names_can_be_read_without_the_extras():
     assert {"App", "MemoryJobStore"} <= set(done.stdout.split())
 
 
+READING_EACH_NAME = """
+import acemq.jobs, acemq.testing, contextlib
+for name, module in list(sys.modules.items()):
+    for attribute in dir(module) if name.startswith("acemq") else ():
+        with contextlib.suppress(ImportError):
+            getattr(module, attribute)
+"""
+
+
+def test_a_lazy_name_raises_only_an_import_error_without_the_extras():
+    """Tools such as freezegun read each name of each module, and expect no other error."""
+    subprocess.run([sys.executable, "-c", WITHOUT_EXTRAS + READING_EACH_NAME], check=True, stdout=subprocess.DEVNULL)
+
+
+def test_no_class_loads_a_driver_by_the_annotation_of_a_field():
+    """A dataclass, `Struct` or `TypedDict` resolves the lazy names of its fields when it is made."""
+    program = "import acemq, acemq.jobs, acemq.testing, sys; acemq.App('memory://'); print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+
+    assert {"sqlalchemy", "django", "redis", "aiormq", "pydantic", "cryptography", "anyio"}.isdisjoint(loaded)
+
+
 def test_dir_imports_no_store():
     program = "import acemq, sys; dir(acemq); assert not {'acemq.jobs', 'redis', 'sqlalchemy'} & sys.modules.keys()"
 

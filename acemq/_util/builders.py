@@ -7,22 +7,22 @@ keeps and then does not need, and it would report the mistake only after the wor
 
 import dis
 import functools
+import inspect
 import re
 import sys
 from annotationlib import Format, get_annotations
 from collections.abc import Callable, Collection
 from itertools import takewhile
-from types import CoroutineType, FrameType, FunctionType, MethodType
+from types import CoroutineType, FrameType, FunctionType
 from typing import Any, cast
 
 from acemq.errors import ConfigurationError
 
 _CACHE = dis.opmap["CACHE"]
 _POP_TOP = dis.opmap["POP_TOP"]
-_PRINT = dis.opmap["PRINT_EXPR" if sys.version_info < (3, 12) else "CALL_INTRINSIC_1"]
+_PRINT = dis.opmap["CALL_INTRINSIC_1"]
 """The instruction with which the interactive prompt prints a result."""
-_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
-_ENDS = ("POP_TOP", "PRINT_EXPR", "STORE_", "RETURN_", "RAISE_")
+_ENDS = ("POP_TOP", "STORE_", "RETURN_", "RAISE_")
 """Beginnings of the names of instructions with which a statement ends."""
 
 
@@ -61,30 +61,9 @@ def needs_await[F: Callable[..., object]](in_plain_code: str) -> Callable[[F], F
             f"{method.__name__}() was not awaited, so this statement has done nothing; "
             f"write `await` before it, or in a function without `async`, call {in_plain_code}"
         )
-        return cast("F", CheckedCoroutineMethod(method, _checked(method, problem, ())))
+        return inspect.markcoroutinefunction(_checked(method, problem, ()))
 
     return decorate
-
-
-class CheckedCoroutineMethod:
-    """Stands for an `async def` in `inspect` and `mock`. Python 3.11 cannot mark a plain function as one."""
-
-    __class__ = FunctionType  # type: ignore[assignment]  # pyright: ignore[reportAssignmentType, reportIncompatibleMethodOverride]
-
-    def __init__(self, method: Callable[..., object], checked: Callable[..., object]) -> None:
-        functools.update_wrapper(cast("Any", self), method)
-        self._method, self._checked = method, checked
-
-    def __get__(self, owner: object, kind: type | None = None) -> Callable[..., object]:
-        return self._method if owner is None else MethodType(cast("Any", self), owner)
-
-    def __getattr__(self, name: str) -> object:
-        return getattr(self._method, name)
-
-    @property
-    def __call__(self) -> Callable[..., object]:
-        """As a property, it puts no frame between the check and the caller."""
-        return self._checked
 
 
 def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collection[str]) -> F:
@@ -112,7 +91,7 @@ def _drops_result(caller: FrameType, name: str, limits: Collection[str]) -> bool
     if following == _POP_TOP:
         return True
     statement = takewhile(lambda each: not each.opname.startswith(_ENDS), done)
-    return any(each.opname in _LOADS and each.argval in limits for each in statement)
+    return any(each.opname == "LOAD_ATTR" and each.argval in limits for each in statement)
 
 
 def _next_opcode(caller: FrameType) -> int | None:
@@ -124,7 +103,7 @@ def _called_name(backwards: list[dis.Instruction]) -> str | None:
     """Return the method whose result is dropped. In `parts.extend(map(base.queue, names))`, that is `extend`."""
     for each in backwards:
         # A call begins in the source where the expression of its method begins.
-        if each.opname in _LOADS and _start(each) == _start(backwards[0]):
+        if each.opname == "LOAD_ATTR" and _start(each) == _start(backwards[0]):
             return str(each.argval)
     return None
 

@@ -4,9 +4,9 @@ from annotationlib import Format, get_annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from difflib import get_close_matches
 from functools import cache, wraps
+from inspect import markcoroutinefunction
 from typing import Any, cast
 
-from acemq._util.builders import CheckedCoroutineMethod
 from acemq._util.inspection import check_plain_function, is_async, parameter_names
 from acemq.errors import ConfigurationError
 
@@ -72,7 +72,7 @@ def checks_option_names[F: Callable[..., Any]](advice: Mapping[str, str]) -> Cal
             check_option_names(call, options, known, advice)
             return method(*args, **options)
 
-        return cast("F", CheckedCoroutineMethod(method, checked) if is_async(method) else checked)
+        return cast("F", markcoroutinefunction(checked) if is_async(method) else checked)
 
     return decorate
 

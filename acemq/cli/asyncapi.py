@@ -21,12 +21,15 @@ EPILOG = "Example: acemq asyncapi shop.app:app > asyncapi.json.  Exit codes: 0, 
 
 def print_asyncapi(
     program: Annotated[
-        str, typer.Argument(metavar="MODULE:NAME", help="Your App or its factory, such as shop.app:app.")
+        str, typer.Argument(metavar="MODULE:NAME", description="Your App or its factory, such as shop.app:app.")
     ],
-    title: Annotated[str | None, typer.Option(help="Title of the document. Default: the name of the App.")] = None,
-    api_version: Annotated[str, typer.Option(help="Version of your messages.")] = "1.0.0",
+    title: Annotated[
+        str | None, typer.Option(description="Title of the document. Default: the name of the App.")
+    ] = None,
+    api_version: Annotated[str, typer.Option(description="Version of your messages.")] = "1.0.0",
     url: Annotated[
-        str | None, typer.Option("--url", metavar="URL", help="Broker that the document names. Default: the App's.")
+        str | None,
+        typer.Option("--url", metavar="URL", description="Broker that the document names. Default: the App's."),
     ] = None,
 ) -> None:
     """Print the AsyncAPI 3 document of an App, without connecting. It lists what the App receives and sends.

@@ -14,7 +14,7 @@ from acemq.cli.output import Output, counted, progress_bar
 from acemq.errors import AcemqError
 from acemq.ops.base.bulk import MAX_ITEMS, BulkResult, Pace, Preview
 
-DryRun = Annotated[bool, typer.Option("--dry-run", help="Show the number and ten examples, and change nothing.")]
+DryRun = Annotated[bool, typer.Option("--dry-run", description="Show the number and ten examples, and change nothing.")]
 
 MIN_ITEMS_FOR_BAR = 100
 _MORE = f"More may match: one command changes at most {MAX_ITEMS:,}."

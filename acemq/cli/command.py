@@ -43,11 +43,11 @@ def command(
         options = sorted((*own, *shared.values()), key=lambda each: each.kind)
         vars(run)["__signature__"] = inspect.Signature(options)  # typer reads the options from it
         epilog = f"Example: {example}.  Exit codes: {codes}. {note}".rstrip()
-        group.command(name, help=function.__doc__, epilog=epilog)(run)
+        group.command(name, description=function.__doc__, epilog=epilog)(run)
         return function
 
     return register
 
 
 def _parameters(function: Callable[..., object]) -> Collection[inspect.Parameter]:
-    return inspect.signature(function, eval_str=True).parameters.values()  # noqa: TID251
+    return inspect.signature(function).parameters.values()  # noqa: TID251

@@ -44,17 +44,18 @@ lazy from acemq.jobs import Jobs
 
 app = typer.Typer(
     name="acemq",
-    help="Run services and jobs, look at them, and repair what failed. In an incident, begin with `acemq overview`.",
+    description="Run services and jobs, look at them, and repair what failed. In an incident, begin with `acemq "
+    "overview`.",
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 dlq = typer.Typer(
-    help="Show and delete dead-lettered and parked messages.", no_args_is_help=True, rich_markup_mode=None
+    description="Show and delete dead-lettered and parked messages.", no_args_is_help=True, rich_markup_mode=None
 )
 topology_app = typer.Typer(
-    help="Show your topology, compare it with the broker, and declare it.",
+    description="Show your topology, compare it with the broker, and declare it.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -78,7 +79,7 @@ def _version(asked: bool) -> None:
 @app.callback()
 def _main(
     version: Annotated[
-        bool, typer.Option("--version", callback=_version, is_eager=True, help="Show the version and end.")
+        bool, typer.Option("--version", callback=_version, is_eager=True, description="Show the version and end.")
     ] = False,
 ) -> None:
     pass
@@ -149,30 +150,30 @@ dlq.registered_commands += purging.commands.registered_commands
 )
 def replay(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(metavar="QUEUE", help=SOURCE_HELP)],
+    source: Annotated[str, typer.Argument(metavar="QUEUE", description=SOURCE_HELP)],
     into: Annotated[
         str | None,
-        typer.Option(metavar="QUEUE", help="Target queue. Default: the one in which each message has failed."),
+        typer.Option(metavar="QUEUE", description="Target queue. Default: the one in which each message has failed."),
     ] = None,
     where: Where = None,
-    limit: Annotated[int | None, typer.Option(help="Largest number of messages to replay.")] = None,
+    limit: Annotated[int | None, typer.Option(description="Largest number of messages to replay.")] = None,
     rate: Annotated[
-        float | None, typer.Option(help="Largest number of messages a second. A dry run ignores it.")
+        float | None, typer.Option(description="Largest number of messages a second. A dry run ignores it.")
     ] = None,
     within: Annotated[
-        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="Stop after this time.")
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", description="Stop after this time.")
     ] = None,
     batch: Annotated[
-        int, typer.Option(help="Messages copied at a time. More is faster, and a crash may duplicate as many.")
+        int, typer.Option(description="Messages copied at a time. More is faster, and a crash may duplicate as many.")
     ] = 1,
     keep_attempts: Annotated[
-        bool, typer.Option("--keep-attempts", help="Keep the number of attempts instead of starting again at 1.")
+        bool, typer.Option("--keep-attempts", description="Keep the number of attempts instead of starting again at 1.")
     ] = False,
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help="Count the messages that would be replayed, and move none.")
+        bool, typer.Option("--dry-run", description="Count the messages that would be replayed, and move none.")
     ] = False,
     interop: Annotated[
-        bool, typer.Option("--interop", help="Write the copies as acemq's libraries in other languages do.")
+        bool, typer.Option("--interop", description="Write the copies as acemq's libraries in other languages do.")
     ] = False,
     force: Force = False,
     yes: Yes = False,
@@ -437,7 +438,8 @@ def doctor(
         typer.Option(
             "--worker",
             metavar="HOST:PORT",
-            help="Also ask a worker what it waits for: HOST:PORT of its --health-port, or a URL. Can be repeated.",
+            description="Also ask a worker what it waits for: HOST:PORT of its --health-port, or a URL. Can be "
+            "repeated.",
         ),
     ] = None,
 ) -> None:

@@ -42,10 +42,10 @@ commands = typer.Typer()
 )
 def correct_message(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
-    id: Annotated[str, typer.Argument(help="The whole id of the message, or its reference.")],
-    payload: Annotated[str | None, typer.Argument(help="The new body as JSON. Default: standard input.")] = None,
-    file: Annotated[str | None, typer.Option(metavar="PATH", help="Read the JSON from this file.")] = None,
+    source: Annotated[str, typer.Argument(description=SOURCE_HELP)],
+    id: Annotated[str, typer.Argument(description="The whole id of the message, or its reference.")],
+    payload: Annotated[str | None, typer.Argument(description="The new body as JSON. Default: standard input.")] = None,
+    file: Annotated[str | None, typer.Option(metavar="PATH", description="Read the JSON from this file.")] = None,
     force: Force = False,
     yes: Yes = False,
     by: By = None,

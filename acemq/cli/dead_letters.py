@@ -38,12 +38,14 @@ LISTED_ROWS = 20
 )
 def show_dead_letters(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
-    id: Annotated[str | None, typer.Argument(help="Id of one message, its beginning, or its reference.")] = None,
+    source: Annotated[str, typer.Argument(description=SOURCE_HELP)],
+    id: Annotated[str | None, typer.Argument(description="Id of one message, its beginning, or its reference.")] = None,
     where: Where = None,
     limit: Annotated[
         int | None,
-        typer.Option(help="List so many messages, up to 10,000, and read no further. Default: group all, and list 20."),
+        typer.Option(
+            description="List so many messages, up to 10,000, and read no further. Default: group all, and list 20."
+        ),
     ] = None,
 ) -> None:
     """Show the faults and the first messages. With an id: one message, with its traceback, headers and body."""

@@ -18,7 +18,7 @@ from acemq._util.urls import read_variable
 from acemq.cli.command import command
 from acemq.cli.finder import operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
-from acemq.cli.options import By, bounds
+from acemq.cli.options import By
 from acemq.cli.overview import check_any_source
 from acemq.cli.services import ServicesAccess
 from acemq.errors import ConfigurationError
@@ -47,13 +47,15 @@ commands = typer.Typer()
 def serve_deck(
     access: ServicesAccess,
     host: Annotated[
-        str, typer.Option(metavar="ADDRESS", help=f"Address to listen on. Another one needs {TOKEN_VARIABLE}.")
+        str, typer.Option(metavar="ADDRESS", description=f"Address to listen on. Another one needs {TOKEN_VARIABLE}.")
     ] = "127.0.0.1",
-    port: Annotated[int, typer.Option(help="Port to listen on. 0 takes a free one.", **bounds(0, 65_535))] = 8642,
-    role: Annotated[Literal["view", "operate", "purge"], typer.Option(help="Role of each operator.")] = "purge",
+    port: Annotated[int, typer.Option(description="Port to listen on. 0 takes a free one.", ge=0, le=65_535)] = 8642,
+    role: Annotated[Literal["view", "operate", "purge"], typer.Option(description="Role of each operator.")] = "purge",
     by: By = None,
-    title: Annotated[str, typer.Option(metavar="TEXT", help="Shown on each page, such as 'shop, production'.")] = "",
-    demo: Annotated[bool, typer.Option("--demo", help="Show a small airline, and no other source.")] = False,
+    title: Annotated[
+        str, typer.Option(metavar="TEXT", description="Shown on each page, such as 'shop, production'.")
+    ] = "",
+    demo: Annotated[bool, typer.Option("--demo", description="Show a small airline, and no other source.")] = False,
 ) -> None:
     """Serve the Deck, a web page for operators. It prints a link, and runs until Ctrl-C."""
     from acemq.cli.deck_server import DeckServer  # This module needs the extra `deck`.

@@ -29,10 +29,10 @@ commands = typer.Typer()
 )
 def erase(
     access: SourcesAccess,
-    value: Annotated[str, typer.Argument(metavar="VALUE", help="A text that names only this person.")],
-    dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what is found, and delete nothing.")] = False,
+    value: Annotated[str, typer.Argument(metavar="VALUE", description="A text that names only this person.")],
+    dry_run: Annotated[bool, typer.Option("--dry-run", description="Show what is found, and delete nothing.")] = False,
     sole_reader: Annotated[
-        bool, typer.Option("--sole-reader", help="No other process holds dead letters. RabbitMQ does not tell.")
+        bool, typer.Option("--sole-reader", description="No other process holds dead letters. RabbitMQ does not tell.")
     ] = False,
     yes: Yes = False,
     by: By = None,

@@ -33,7 +33,7 @@ commands = typer.Typer()
 def explain_id(
     access: ServicesAccess,
     id: Annotated[
-        str, typer.Argument(metavar="ID", help="The whole id of a job or a message, a correlation id, or a key.")
+        str, typer.Argument(metavar="ID", description="The whole id of a job or a message, a correlation id, or a key.")
     ],
 ) -> None:
     """Show each message, step and job that an id has caused, with its state."""

@@ -2,19 +2,11 @@
 
 import re
 from datetime import timedelta
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
-from acemq._util.inspection import signature_of
 from acemq.stores import MAX_ATTEMPTS
-
-_BOUND_NAMES = ("ge", "le") if "ge" in signature_of(typer.Option).parameters else ("min", "max")
-
-
-def bounds(lowest: float, highest: float | None = None) -> dict[str, Any]:
-    """Return the arguments that limit a number. Newer versions of typer have renamed them."""
-    return dict(zip(_BOUND_NAMES, (lowest, highest), strict=True))
 
 
 def duration(text: str | timedelta) -> timedelta:
@@ -35,7 +27,9 @@ def duration(text: str | timedelta) -> timedelta:
 Url = Annotated[
     str | None,
     typer.Option(
-        "--url", metavar="URL", help="URL of the broker. Default: ACEMQ_URL, which is not shown in a list of processes."
+        "--url",
+        metavar="URL",
+        description="URL of the broker. Default: ACEMQ_URL, which is not shown in a list of processes.",
     ),
 ]
 TopologyName = Annotated[
@@ -43,13 +37,15 @@ TopologyName = Annotated[
     typer.Option(
         "--topology",
         metavar="MODULE:NAME",
-        help="Your App, your Topology, or a function that returns one. Default: ACEMQ_TOPOLOGY.",
+        description="Your App, your Topology, or a function that returns one. Default: ACEMQ_TOPOLOGY.",
     ),
 ]
 ProgramName = Annotated[
     str | None,
     typer.Option(
-        "--app", metavar="MODULE:NAME", help="Your App or Jobs, instead of URLs. It is imported, but not started."
+        "--app",
+        metavar="MODULE:NAME",
+        description="Your App or Jobs, instead of URLs. It is imported, but not started.",
     ),
 ]
 AuditUrl = Annotated[
@@ -57,7 +53,8 @@ AuditUrl = Annotated[
     typer.Option(
         "--jobs",
         metavar="URL",
-        help="Job store that keeps the audit. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL if it has the tables.",
+        description="Job store that keeps the audit. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL if it has the "
+        "tables.",
     ),
 ]
 DatabaseUrl = Annotated[
@@ -65,32 +62,38 @@ DatabaseUrl = Annotated[
     typer.Option(
         "--database",
         metavar="URL",
-        help="URL of the database. Default: ACEMQ_DATABASE_URL, which is not shown in a list of processes.",
+        description="URL of the database. Default: ACEMQ_DATABASE_URL, which is not shown in a list of processes.",
     ),
 ]
-Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables, or of the keys in Redis.")]
-Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of the tables, on PostgreSQL.")]
+Prefix = Annotated[
+    str, typer.Option("--prefix", metavar="TEXT", description="Prefix of the tables, or of the keys in Redis.")
+]
+Schema = Annotated[
+    str | None, typer.Option("--schema", metavar="NAME", description="Schema of the tables, on PostgreSQL.")
+]
 Table = Annotated[
-    str | None, typer.Option("--table", metavar="NAME", help="Table of the outbox. Default: acemq_outbox.")
+    str | None, typer.Option("--table", metavar="NAME", description="Table of the outbox. Default: acemq_outbox.")
 ]
 Ceiling = Annotated[
     int | None,
     typer.Option(
         "--max-attempts",
-        help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore. "
+        description="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore. "
         f"Default: {MAX_ATTEMPTS}.",
     ),
 ]
 By = Annotated[
     str | None,
-    typer.Option("--by", metavar="NAME", help="Your name in the audit. Default: ACEMQ_OPERATOR, then your login name."),
+    typer.Option(
+        "--by", metavar="NAME", description="Your name in the audit. Default: ACEMQ_OPERATOR, then your login name."
+    ),
 ]
 Where = Annotated[
     list[str] | None,
     typer.Option(
         "--where",
         metavar="FILTER",
-        help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
+        description="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
         "Fields: id, reference, type, correlation, attempt, replays, fault, error, how, error-type, "
         "queue, by, body, header.NAME.",
     ),
@@ -102,14 +105,15 @@ Timeout = Annotated[
         parser=duration,
         metavar="TIME",
         show_default=False,  # typer would write "(10s)"
-        help="Time limit for connecting. Default: 10s.",
+        description="Time limit for connecting. Default: 10s.",
     ),
 ]
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of tables.")]
-Wide = Annotated[bool, typer.Option("--wide", help="Print whole lines, even if the terminal is narrower.")]
-Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
+Json = Annotated[bool, typer.Option("--json", description="Print one JSON object instead of tables.")]
+Wide = Annotated[bool, typer.Option("--wide", description="Print whole lines, even if the terminal is narrower.")]
+Yes = Annotated[bool, typer.Option("--yes", "-y", description="Do not ask for confirmation.")]
 Names = Annotated[
-    list[str] | None, typer.Argument(metavar="[QUEUE]...", help="Names of queues. Default: those of the topology.")
+    list[str] | None,
+    typer.Argument(metavar="[QUEUE]...", description="Names of queues. Default: those of the topology."),
 ]
 
 SOURCE_HELP = "The queue, such as orders.dlq. For an ordered queue, that name covers all partitions."
@@ -117,5 +121,5 @@ TEN_SECONDS = timedelta(seconds=10)
 PREFIX = "acemq_"
 OUTBOX_TABLE = "acemq_outbox"
 Force = Annotated[
-    bool, typer.Option("--force", help="Also replay a message whose work may be done already, or cancelled.")
+    bool, typer.Option("--force", description="Also replay a message whose work may be done already, or cancelled.")
 ]

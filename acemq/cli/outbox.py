@@ -24,18 +24,18 @@ from acemq.ops.messages.dead_letters import check_limit
 from acemq.stores import OutboxKeeper, check_id
 
 outbox = typer.Typer(
-    help="Look at an outbox and its failed records.",
+    description="Look at an outbox and its failed records.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
 
-Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Whole ids of records.")]
+Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", description="Whole ids of records.")]
 Since = Annotated[
     timedelta | None,
     typer.Option(
         parser=duration,
         metavar="TIME",
-        help="All records that were published in this time, such as 2h. For a broker that has lost its data.",
+        description="All records that were published in this time, such as 2h. For a broker that has lost its data.",
     ),
 ]
 
@@ -78,9 +78,11 @@ def show_status(access: OutboxAccess) -> None:
 @command(outbox, "retired", example="acemq outbox retired o-1001", codes="0, 2, 4", without=["jobs", "prefix"])
 def show_retired(
     access: OutboxAccess,
-    id: Annotated[str | None, typer.Argument(help="Id of one record, or the beginning of it.")] = None,
-    limit: Annotated[int, typer.Option(help="Number of records, the oldest first: 1 to 1,000.")] = 20,
-    failing: Annotated[bool, typer.Option("--failing", help="Show the failed records that are tried again.")] = False,
+    id: Annotated[str | None, typer.Argument(description="Id of one record, or the beginning of it.")] = None,
+    limit: Annotated[int, typer.Option(description="Number of records, the oldest first: 1 to 1,000.")] = 20,
+    failing: Annotated[
+        bool, typer.Option("--failing", description="Show the failed records that are tried again.")
+    ] = False,
 ) -> None:
     """Show retired records with their errors. With an id: one retired or failing record, with headers and body."""
     output = access.output
@@ -141,7 +143,9 @@ def _show_record(record: outboxes.RetiredRecord, max_attempts: int, output: Outp
 def release_records(
     access: OutboxAccess,
     ids: Ids = None,
-    everything: Annotated[bool, typer.Option("--all", help="All retired records, at most the 1,000 oldest.")] = False,
+    everything: Annotated[
+        bool, typer.Option("--all", description="All retired records, at most the 1,000 oldest.")
+    ] = False,
     since: Since = None,
     yes: Yes = False,
     by: By = None,
@@ -182,7 +186,7 @@ def _release_published(access: OutboxAccess, within: timedelta, *, yes: bool, by
 )
 def cancel_records(
     access: OutboxAccess,
-    ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Whole ids of delayed records.")],
+    ids: Annotated[list[str], typer.Argument(metavar="ID...", description="Whole ids of delayed records.")],
     yes: Yes = False,
     by: By = None,
 ) -> None:
@@ -203,8 +207,8 @@ def cancel_records(
 )
 def discard_records(
     access: OutboxAccess,
-    ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Whole ids of records.")],
-    reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
+    ids: Annotated[list[str], typer.Argument(metavar="ID...", description="Whole ids of records.")],
+    reason: Annotated[str, typer.Option(metavar="TEXT", description="The reason, which is kept with the record.")],
     yes: Yes = False,
     by: By = None,
 ) -> None:

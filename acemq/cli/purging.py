@@ -28,14 +28,15 @@ commands = typer.Typer()
 )
 def purge_messages(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
+    source: Annotated[str, typer.Argument(description=SOURCE_HELP)],
     where: Where = None,
     older_than: Annotated[
         timedelta | None,
         typer.Option(
             parser=duration,
             metavar="TIME",
-            help="Only messages that have failed longer ago than this. If that time is unknown, the sending counts.",
+            description="Only messages that have failed longer ago than this. If that time is unknown, the sending "
+            "counts.",
         ),
     ] = None,
     dry_run: DryRun = False,

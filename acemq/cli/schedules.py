@@ -9,7 +9,6 @@ import typer
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
-from acemq.cli.options import bounds
 from acemq.cli.output import Output, format_value, to_json
 from acemq.errors import ConfigurationError
 from acemq.jobs import Occurrence
@@ -18,10 +17,10 @@ from acemq.ops.attention import remedies
 from acemq.ops.jobs import schedules as ops
 
 schedules = typer.Typer(
-    help="List, trigger and change the schedules of jobs.", no_args_is_help=True, rich_markup_mode=None
+    description="List, trigger and change the schedules of jobs.", no_args_is_help=True, rich_markup_mode=None
 )
 
-Name = Annotated[str, typer.Argument(metavar="NAME", help="Name of a schedule.")]
+Name = Annotated[str, typer.Argument(metavar="NAME", description="Name of a schedule.")]
 
 
 @command(schedules, "ls", example="acemq schedules ls")
@@ -74,7 +73,7 @@ def show(store: StoreAccess, name: Name) -> None:
 def list_next(
     store: StoreAccess,
     name: Name,
-    count: Annotated[int, typer.Option("--count", help="Number of due times.", **bounds(1, 200))] = 5,
+    count: Annotated[int, typer.Option("--count", description="Number of due times.", ge=1, le=200)] = 5,
 ) -> None:
     """List the next due times of a schedule, in its zone and in UTC."""
     record, times = store.run(lambda jobs: ops.next_times(jobs, name, count))
@@ -127,14 +126,16 @@ def trigger(
             "--for",
             parser=_instant,
             metavar="TIME",
-            help="The past due time to run it for, in RFC 3339. Without an offset it is in the schedule's zone.",
+            description="The past due time to run it for, in RFC 3339. Without an offset it is in the schedule's zone.",
         ),
     ] = None,
     force: Annotated[
-        bool, typer.Option("--force", help="Enqueue even if an earlier job has not ended, or this time has a job.")
+        bool,
+        typer.Option("--force", description="Enqueue even if an earlier job has not ended, or this time has a job."),
     ] = False,
     node: Annotated[
-        str | None, typer.Option("--node", metavar="NAME", help="The node, for a schedule that runs on each node.")
+        str | None,
+        typer.Option("--node", metavar="NAME", description="The node, for a schedule that runs on each node."),
     ] = None,
     by: By = None,
 ) -> None:
@@ -167,8 +168,10 @@ def _switch(store: StoreAccess, name: str, by: str | None, *, enabled: bool) -> 
 def edit(
     store: StoreAccess,
     name: Name,
-    cron: Annotated[str | None, typer.Option("--cron", metavar="EXPRESSION", help="New CRON expression.")] = None,
-    zone: Annotated[str | None, typer.Option("--zone", metavar="NAME", help="New time zone.")] = None,
+    cron: Annotated[
+        str | None, typer.Option("--cron", metavar="EXPRESSION", description="New CRON expression.")
+    ] = None,
+    zone: Annotated[str | None, typer.Option("--zone", metavar="NAME", description="New time zone.")] = None,
     by: By = None,
 ) -> None:
     """Change the times of a schedule. The change lasts until a program declares a higher version."""
@@ -182,7 +185,7 @@ def edit(
 def remove(
     store: StoreAccess,
     name: Name,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", description="Do not ask for confirmation.")] = False,
     by: By = None,
 ) -> None:
     """Delete a schedule that no program declares any more. Its jobs and its history stay."""

@@ -20,7 +20,8 @@ ProgramNames = Annotated[
     typer.Option(
         "--app",
         metavar="MODULE:NAME",
-        help="Your App or Jobs, instead of URLs. It is imported, but not started. Repeat it for several services.",
+        description="Your App or Jobs, instead of URLs. It is imported, but not started. Repeat it for several "
+        "services.",
     ),
 ]
 

@@ -27,7 +27,9 @@ CLOSE_SECONDS = 1.0
 
 JobsUrl = Annotated[
     str | None,
-    typer.Option("--jobs", metavar="URL", help="URL of the job store. Default: ACEMQ_JOBS_URL, then the database."),
+    typer.Option(
+        "--jobs", metavar="URL", description="URL of the job store. Default: ACEMQ_JOBS_URL, then the database."
+    ),
 ]
 SourceLimit = Annotated[
     timedelta,
@@ -36,7 +38,7 @@ SourceLimit = Annotated[
         parser=o.duration,
         metavar="TIME",
         show_default=False,
-        help="Longest wait for a source. Default: 3s.",
+        description="Longest wait for a source. Default: 3s.",
     ),
 ]
 

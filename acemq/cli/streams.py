@@ -11,18 +11,18 @@ from acemq.cli.command import command
 from acemq.cli.control import ACT_CODES, NEEDS_ALL, Wait, run_act
 from acemq.cli.exit_codes import confirm
 from acemq.cli.logs import printable
-from acemq.cli.options import By, Yes, bounds
+from acemq.cli.options import By, Yes
 from acemq.ops.processes import control
 from acemq.ops.processes.control import ANSWER_WAIT
 
 streams = typer.Typer(
-    help="Continue readers of streams that have stopped.", no_args_is_help=True, rich_markup_mode=None
+    description="Continue readers of streams that have stopped.", no_args_is_help=True, rich_markup_mode=None
 )
 
-StreamName = Annotated[str, typer.Argument(metavar="STREAM", help="The stream, such as audit.")]
+StreamName = Annotated[str, typer.Argument(metavar="STREAM", description="The stream, such as audit.")]
 Offset = Annotated[
     int,
-    typer.Argument(metavar="OFFSET", help="Where the reader has stopped, as `acemq overview` shows it.", **bounds(0)),
+    typer.Argument(metavar="OFFSET", description="Where the reader has stopped, as `acemq overview` shows it.", ge=0),
 ]
 
 

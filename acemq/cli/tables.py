@@ -25,7 +25,9 @@ from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.setup.databases import check_database_url
 lazy from acemq.ops.setup.tables import Part, TablesReport, examine, sql_of
 
-tables = typer.Typer(help="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None)
+tables = typer.Typer(
+    description="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None
+)
 
 PartName = StrEnum("PartName", "messages jobs outbox idempotency schemas offsets held")
 _ON_REQUEST = ("schemas", "offsets", "held")
@@ -35,7 +37,7 @@ Only = Annotated[
     typer.Option(
         "--only",
         metavar="PART",
-        help="messages, jobs, outbox, idempotency, schemas, offsets or held. Repeatable. "
+        description="messages, jobs, outbox, idempotency, schemas, offsets or held. Repeatable. "
         "Default: the first four, or with --app all that it uses.",
     ),
 ]

@@ -27,18 +27,20 @@ commands = typer.Typer()
 )
 def remove_binding(
     broker: BrokerAccess,
-    queue: Annotated[str, typer.Argument(help="The queue. That of a subscription is EXCHANGE.GROUP.")],
-    exchange: Annotated[str, typer.Argument(help="The exchange.")],
-    pattern: Annotated[str, typer.Argument(help="The binding's pattern or key, as it was declared.")] = "",
+    queue: Annotated[str, typer.Argument(description="The queue. That of a subscription is EXCHANGE.GROUP.")],
+    exchange: Annotated[str, typer.Argument(description="The exchange.")],
+    pattern: Annotated[str, typer.Argument(description="The binding's pattern or key, as it was declared.")] = "",
     wait: Annotated[
         timedelta | None,
         typer.Option(
             parser=duration,
             metavar="TIME",
-            help="On Kafka, how long to wait until the queue has passed the earlier records. Default: 30s.",
+            description="On Kafka, how long to wait until the queue has passed the earlier records. Default: 30s.",
         ),
     ] = None,
-    force: Annotated[bool, typer.Option("--force", help="Remove it even if the queue then misses messages.")] = False,
+    force: Annotated[
+        bool, typer.Option("--force", description="Remove it even if the queue then misses messages.")
+    ] = False,
     yes: Yes = False,
     by: By = None,
 ) -> None:

@@ -1,9 +1,9 @@
 """The life cycle of a polling transport. It connects once for each opening, and does not reconnect."""
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
-from acemq._util.aio import OwnLoop
 from acemq.core.clock import SYSTEM
 from acemq.core.transport import Phase, TimedOut, TransportState
 from acemq.errors import ClosedError
@@ -16,7 +16,7 @@ class PollingParts:
 
     def __init__(self, connect: Callable[[], Awaitable[None]], close: Callable[[float], Awaitable[None]]) -> None:
         self._connect, self._close = connect, close
-        self.own_loop = OwnLoop()
+        self.loop = asyncio.get_running_loop()
         self.is_connected = False
 
     async def open(self, within: float, /) -> None:

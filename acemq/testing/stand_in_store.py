@@ -8,6 +8,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 lazy from sqlalchemy import Connection, select
 
+from acemq._util.aio import is_running_on
 from acemq._util.aio.no_loop import run_at_once
 from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
@@ -110,7 +111,7 @@ class StandInStore(HarnessStore):
     def _committed(self, write: NewJob | Signal | Succeed | _Step) -> None:
         """A commit may happen in any thread."""
         stay = StoreLoop.of(self).stay
-        if stay is None or (stay.ready is not None and stay.ready.is_current()):
+        if stay is None or is_running_on(stay.ready):
             self._write(write)
         else:
             stay.loop.call_soon_threadsafe(self._write, write)

@@ -34,8 +34,7 @@ class Calls:
 
     def _note(self, frame: FrameType, event: str, _: object) -> None:
         code = frame.f_code
-        # From Python 3.12 on, a comprehension is not a call.
-        if event == "call" and code.co_filename.startswith(_PACKAGE) and not code.co_name.endswith("comp>"):
+        if event == "call" and code.co_filename.startswith(_PACKAGE):
             self._count += 1
 
     def lap(self) -> int:

@@ -5,7 +5,6 @@ import gc
 import time
 from collections.abc import AsyncIterator
 from datetime import timedelta
-from importlib.metadata import version
 
 import aio_pika
 import pytest
@@ -19,10 +18,6 @@ from tests.services import RabbitMQ
 from tests.waiting import LIMIT, LIMIT_SECONDS, until, until_async
 
 RETRY = RetryPolicy.exponential(5, first=timedelta(milliseconds=50))
-
-if version("aiormq").startswith("6."):
-    # When the broker closes a connection of aio-pika, aiormq 6 leaves its socket to the garbage collector.
-    pytestmark = pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning")
 
 
 @pytest.fixture(autouse=True)

@@ -4,7 +4,6 @@ import json
 import os
 import subprocess
 import sys
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -12,7 +11,6 @@ import pytest
 from tests.jobs.databases import execute
 
 ROOT = Path(__file__).parents[2]
-API = "django.tasks" if find_spec("django.tasks") else "django_tasks"
 
 SETTINGS = """
 from tests.contrib.django_site.depot.settings import *
@@ -28,14 +26,14 @@ class Note(models.Model):
     id = models.CharField(primary_key=True, max_length=100)
     text = models.TextField(default="")
 """
-HOOKS = f"""
+HOOKS = """
 from django.dispatch import receiver
-from {API}.signals import task_finished
+from django.tasks.signals import task_finished
 from shop.models import Note
 
 @receiver(task_finished)
 def record(task_result, **_):
-    Note.objects.create(id=f"{{task_result.task.name}} is {{task_result.status}}")
+    Note.objects.create(id=f"{task_result.task.name} is {task_result.status}")
 """
 START = """
 import sys
@@ -44,12 +42,12 @@ from shop.models import Note
 def start():
     Note.objects.get_or_create(id=f"start after the imports: {'shop.hooks' in sys.modules}")
 """
-TASKS = f"""
+TASKS = """
 import asyncio, json, logging, os, signal, sys, time
 from asgiref.sync import sync_to_async
 from django.db import connection
 from django.utils import timezone
-from {API} import task
+from django.tasks import task
 from acemq import SoftTimeoutError
 from acemq.jobs import current_job
 from acemq.contrib.django import enqueue, get_jobs, task_options, with_options
@@ -58,17 +56,17 @@ from shop.models import Note
 def look(name):
     current_job().progress(50)
     logging.getLogger("acemq").warning("a line of %s", name)
-    facts = {{
+    facts = {
         "modules": [each for each in ("shop.hooks", "shop.views") if each in sys.modules],
         "zone": [timezone.get_current_timezone_name(), time.strftime("%Z")],
         "job": [current_job().attempt, current_job().queue],
-    }}
+    }
     Note.objects.create(id=name, text=json.dumps(facts))
     enqueue(follow, name)
 
 @get_jobs().task("follow")
 def follow(name: str):
-    Note.objects.create(id=f"after {{name}}")
+    Note.objects.create(id=f"after {name}")
 
 @task
 def in_thread():
@@ -110,7 +108,7 @@ def calls():
         Note.objects.create(id="cleaned up")
 
 def stop_worker(pid):
-    Note.objects.create(id=f"{{current_job().task}} has begun")
+    Note.objects.create(id=f"{current_job().task} has begun")
     os.kill(pid, signal.SIGTERM)
 
 @task
@@ -134,7 +132,7 @@ def stopped_child():
 @task
 @task_options(redact=["kwargs"])
 def resets(code):
-    raise KeyError(code) from OSError(f"503 for /today?appid={{code[::-1]}}")
+    raise KeyError(code) from OSError(f"503 for /today?appid={code[::-1]}")
 
 @task
 @task_options(redact=["kwargs"], process=True)

@@ -2,15 +2,12 @@
 
 import json
 
-import django
 import pytest
 
 from acemq.cli.exit_codes import ExitCode
 from tests.app.conftest import start as start
 from tests.app.conftest import write
 from tests.contrib.django_depot import manage
-
-needs_pools = pytest.mark.skipif(django.VERSION < (5, 1), reason="Django has pools since 5.1")
 
 SHOP = """
 import json, os, threading
@@ -59,7 +56,6 @@ BlockingJobs(jobs).enqueue_many([export.call(number) for number in range(10)])
 """
 
 
-@needs_pools
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("command", "pool"),
@@ -77,7 +73,6 @@ async def test_each_thread_gets_a_connection_of_a_pool(start, postgres_url, comm
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
 
 
-@needs_pools
 @pytest.mark.full
 @pytest.mark.parametrize(("size", "tasks", "needed"), [(9, {}, 10), (10, {"ASYNC": "1"}, 11)])
 async def test_a_pool_below_the_concurrency_is_refused_at_the_start(start, postgres_url, size, tasks, needed):
@@ -90,7 +85,6 @@ async def test_a_pool_below_the_concurrency_is_refused_at_the_start(start, postg
     assert f"Set max_size to {needed} in DATABASES['reports']['OPTIONS']['pool'], or give --concurrency 9" in said
 
 
-@needs_pools
 @pytest.mark.full
 async def test_tasks_without_a_thread_need_no_pool_as_large_as_the_concurrency(start, postgres_url):
     program = SHOP.replace('@jobs.task("export")', '@jobs.task("export", process=True)')

@@ -1,4 +1,4 @@
-"""The backend for `django.tasks`, in a project whose processes are real ones. Before Django 6 it has the backport."""
+"""The backend for `django.tasks`, in a project whose processes are real ones."""
 
 import re
 import signal
@@ -82,7 +82,7 @@ def test_a_task_that_sees_a_stop_and_returns_nothing_is_dead_and_rolled_back(tmp
 def test_a_task_runs_in_a_child_process_that_its_time_limit_kills(postgres_url, monkeypatch):
     manage(postgres_url, "migrate", "--run-syncdb")
     ids = shell(postgres_url, "print(pack_apart.enqueue('quick').id, pack_apart.enqueue('slow', 100).id)").split()
-    monkeypatch.setenv("DEPOT_DEBUG", "1")  # Otherwise Django 6 does not print the log lines of its tasks.
+    monkeypatch.setenv("DEPOT_DEBUG", "1")  # Otherwise Django does not print the log lines of its tasks.
     output = manage(postgres_url, "acemq_worker", "--until-idle")
     program = f"quick, slow = map(pack_apart.get_result, {ids})\n"
     program += "print(quick.return_value, quick.worker_ids[0].split(':')[1], slow.errors[0].exception_class.__name__)"

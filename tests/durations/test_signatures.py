@@ -6,6 +6,7 @@ import inspect
 import re
 import sys
 import typing
+from annotationlib import Format, get_annotations
 from pathlib import Path
 
 import pytest
@@ -53,10 +54,8 @@ def public_things():
 def signatures():
     """Yield the name of each public call, and the annotations of its parameters as text."""
     for thing in {id(each): each for each in public_things()}.values():
-        if inspect.isfunction(thing):
-            yield thing.__name__, thing.__annotations__
-        elif typing.is_typeddict(thing):
-            yield thing.__name__, {name: str(hint) for name, hint in thing.__annotations__.items()}
+        if inspect.isfunction(thing) or typing.is_typeddict(thing):
+            yield thing.__name__, texts_of(thing)
         elif isinstance(thing, type) and not thing.__name__.endswith("Conformance"):
             if hasattr(thing, "__struct_fields__"):
                 yield thing.__name__, constructor_of(thing)
@@ -64,7 +63,11 @@ def signatures():
                 member = getattr(thing, name, None)
                 is_public = name in ("__init__", "__call__") or not name.startswith("_")
                 if is_public and is_method(member) and not is_of_a_port(thing, name):
-                    yield member.__qualname__.removesuffix(".__init__"), member.__annotations__
+                    yield member.__qualname__.removesuffix(".__init__"), texts_of(member)
+
+
+def texts_of(annotated):
+    return get_annotations(annotated, format=Format.STRING)
 
 
 def is_method(member):
@@ -77,7 +80,7 @@ def is_of_a_port(owner, name):
 
 def constructor_of(struct):
     """The constructor as type checkers see it: the fields, or the `__init__` that is declared for them."""
-    fields = inspect.get_annotations(struct)
+    fields = texts_of(struct)
     assert "Duration" not in str(fields), f"readers of {struct.__name__} need a timedelta; see convert_durations"
     if not any("timedelta" in hint for hint in fields.values()) or struct.__name__ in RESULTS:
         return fields

@@ -3,15 +3,12 @@
 import os
 import subprocess
 import sys
-from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).parents[2]
 ORDER = "from django.test import Client; Client(SERVER_NAME='localhost').post('/orders/o-1')"
-
-pytestmark = pytest.mark.skipif(find_spec("django.tasks") is None, reason="needs Django 6, and so Python 3.12")
 
 
 @pytest.fixture

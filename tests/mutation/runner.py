@@ -79,7 +79,7 @@ class Runner:
         files = {str(mutant.path.resolve()) for mutant in self._mutants}
         tracer = coverage.Coverage(data_file=None, config_file=False, include=files, concurrency=["thread", "greenlet"])
         tracer.set_option("run:disable_warnings", ["no-data-collected"])
-        tracer.set_option("run:core", "ctrace")  # the default of Python 3.14 has no contexts
+        tracer.set_option("run:core", "ctrace")  # the default has no contexts
         failed, seconds = set(), {}
         self._on_failure = lambda: failed.add(test)
         with tracer.collect():

@@ -50,7 +50,7 @@ GENERATED_TABLE = re.compile(r"<!-- from: [\w-]+ -->(.*?)<!-- end -->", re.DOTAL
 def resolve(path):
     try:
         return pkgutil.resolve_name(path)
-    except acemq.AcemqError:  # The name exists, and asks for a package such as django-tasks.
+    except acemq.AcemqError:  # The name exists, and asks for an extra.
         return path
     except ImportError, AttributeError, ValueError:
         return None

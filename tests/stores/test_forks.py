@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.full, pytest.mark.skipif(not hasattr(os, "fork"), reas
 
 def output_of(holder, folder):
     program = Path(__file__).with_name("forks_program.py")
-    # Python 3.12 warns of the fork itself: threads run.
+    # Python warns of the fork itself: threads run.
     command = [sys.executable, "-W", "ignore", program, holder, folder / "shop.db"]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=False)
     assert (ended.returncode, ended.stderr) == (0, "")

@@ -1,4 +1,4 @@
-"""Tables on PostgreSQL have their storage parameters, whichever way and whichever SQLAlchemy creates them."""
+"""Tables on PostgreSQL have their storage parameters, whichever way they are created."""
 
 import pytest
 import sqlalchemy as sa

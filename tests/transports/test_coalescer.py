@@ -70,18 +70,12 @@ async def test_who_is_cancelled_only_stops_waiting() -> None:
 async def test_a_batch_begins_after_a_turn_with_input_also_under_an_eager_task_factory():
     loop, events = asyncio.get_running_loop(), []
 
-    def factory(loop, work, **options):
-        """As `asyncio.eager_task_factory`, which Python 3.11 lacks."""
-        task = asyncio.Task(work, loop=loop, **options)
-        loop._ready.pop()._run()
-        return task
-
     async def act(items):
         events.append("batch")
         return items
 
     coalescer = Coalescer(act, max_concurrent=1, max_items=10, may_send=lambda: True)
-    loop.set_task_factory(getattr(asyncio, "eager_task_factory", factory))
+    loop.set_task_factory(asyncio.eager_task_factory)
     try:
         request = coalescer.submit([1], 30)
         loop.call_soon(events.append, "input")

@@ -2,9 +2,9 @@
 
 # ruff: noqa: E402 (the other modules need the packages)
 
-from .requirements import check_packages
+from acemq._util.extras import check_extra
 
-check_packages()
+check_extra("redis", "Redis")
 
 from .address import RedisAddress, check_prefix, parse
 from .client import RedisClient

@@ -27,7 +27,7 @@ CONNECT_SECONDS = 5.0
 REPLY_SECONDS = 10.0
 """A connection on which a reply is due counts as lost after this time without progress."""
 _CHECK_SECONDS = 0.5
-_INCOMPLETE = object()
+_INCOMPLETE = sentinel("_INCOMPLETE")
 
 
 def _unsent_bytes(stream: asyncio.WriteTransport) -> int:

@@ -1,4 +1,4 @@
-"""The connection of redis-py, in each of its supported versions. No other module uses a private name of redis-py."""
+"""The connection of redis-py. No other module uses a private name of redis-py."""
 
 import asyncio
 import ssl
@@ -51,7 +51,7 @@ class RedisPyConnection(Connection):
             socket_keepalive=True,
             socket_keepalive_options=KEEPALIVE,
         )
-        # No CLIENT SETINFO. Each version refuses, or warns about, one of these as an argument.
+        # No CLIENT SETINFO. As arguments, these would cause a warning.
         self.lib_name = self.lib_version = self.driver_info = None
         self._context = context
 

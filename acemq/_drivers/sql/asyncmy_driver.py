@@ -1,9 +1,9 @@
-"""The driver of MariaDB and MySQL: its options in a URL, how it logs in, and what depends on its version."""
+"""The driver of MariaDB and MySQL: its options in a URL, and how it logs in."""
 
 import ssl
 from collections.abc import Callable, Mapping
 from functools import cache
-from importlib import import_module, metadata
+from importlib import import_module
 from typing import Any
 
 from acemq._util.urls import parse_bool, parse_number
@@ -102,17 +102,13 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
         arguments["ssl"] = _context_without_files(mode)
     # Without TLS, MySQL's default login needs the server's public key whenever the server has not cached the password.
     # A refusal would thus come after the next restart of the server, long after the first successful test.
-    may_retrieve = arguments.pop(PUBLIC_KEY_OPTION, True)
-    if _version() >= (0, 3):
-        arguments[PUBLIC_KEY_OPTION] = may_retrieve
-    elif not may_retrieve and not arguments.get("ssl"):
-        raise ConfigurationError(f"{PUBLIC_KEY_OPTION}=false needs asyncmy 0.3 or newer; upgrade it, or use TLS")
+    arguments.setdefault(PUBLIC_KEY_OPTION, True)
     return arguments
 
 
 def sendable_bytes(max_allowed_packet: int) -> int:
-    """Return the length of the longest statement. From 0.3 on, the driver ends one after its second packet."""
-    return min(max_allowed_packet, 32 * 2**20 - 4) if _version() >= (0, 3) else max_allowed_packet
+    """Return the length of the longest statement. The driver ends one after its second packet."""
+    return min(max_allowed_packet, 32 * 2**20 - 4)
 
 
 def _context_of(given: Mapping[str, Any], mode: str) -> ssl.SSLContext:
@@ -138,8 +134,3 @@ def _context_of(given: Mapping[str, Any], mode: str) -> ssl.SSLContext:
 @cache
 def _context_without_files(mode: str) -> ssl.SSLContext:
     return _context_of({}, mode)
-
-
-@cache
-def _version() -> tuple[int, ...]:
-    return tuple(map(int, metadata.version("asyncmy").split(".")[:2]))

@@ -59,8 +59,7 @@ def _begins_by_itself(connection: Any) -> bool:
     if driver.isolation_level is None:
         return False
     try:
-        # This attribute exists from Python 3.12 on. If it is not a bool, the isolation level decides.
-        mode = getattr(driver, "autocommit", None)
+        mode = driver.autocommit  # If it is not a bool, the isolation level decides.
     except sqlite3.ProgrammingError:
         if driver is connection:
             raise

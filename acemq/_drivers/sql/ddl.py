@@ -5,10 +5,14 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
-from sqlalchemy.schema import CreateIndex, CreateSchema, ExecutableDDLElement
+from sqlalchemy.schema import CreateIndex, CreateSchema, CreateTable, ExecutableDDLElement
+
+from acemq._util.extras import check_extra
 
 from .dialects import find_dialect
-from .storage_parameters import table_statements
+
+# Each store and the transport import this module. The guards do not, as a program may use any SQLAlchemy by itself.
+check_extra("sql", "SQL storage")
 
 OTHER_SCHEMA_ADVICE = "If Alembic has used the schema of your MetaData(schema=…), give acemq the same schema="
 
@@ -41,7 +45,7 @@ def creating(tables: Iterable[sa.Table], database: str, *, if_not_exists: bool) 
     made: list[ExecutableDDLElement] = []
     for table in tables:
         indexes = sorted(table.indexes, key=lambda each: str(each.name))
-        made += table_statements(table, database, if_not_exists=if_not_exists)
+        made.append(CreateTable(table, if_not_exists=if_not_exists))
         made += [CreateIndex(index, if_not_exists=may_repeat_index) for index in indexes]
     return [compiled(each, database) for each in made]
 

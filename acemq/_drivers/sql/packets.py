@@ -32,7 +32,7 @@ def exceeded_packet_limit(connection: sa.Connection, *values: bytes) -> int | No
 
 
 def _writes_hex(connection: sa.Connection) -> bool:
-    """Newer versions of asyncmy and PyMySQL write each byte as two digits. Other drivers quote the bytes."""
+    """asyncmy and PyMySQL write each byte as two digits. Other drivers quote the bytes."""
     driver: Any = connection.connection.driver_connection
     cursor = driver.cursor()
     return hasattr(cursor, "mogrify") and b"12".hex() in cursor.mogrify("%s", (b"12",))

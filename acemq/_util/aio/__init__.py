@@ -9,13 +9,11 @@ from acemq._util.aio.cancellation import (
     wait_until_done,
 )
 from acemq._util.aio.deadline import Deadline
-from acemq._util.aio.eager import start_eagerly
-from acemq._util.aio.event_loops import chosen_loop, run_in_chosen_loop, run_in_driver_loop
+from acemq._util.aio.event_loops import chosen_loop, is_running_on, run_in_chosen_loop, run_in_driver_loop
 from acemq._util.aio.log_thread import LogThread, report
 from acemq._util.aio.lookups import own_lookups
 from acemq._util.aio.loop_watch import LoopWatch
 from acemq._util.aio.opening import Closable, Opening, described
-from acemq._util.aio.own_loop import OwnLoop
 from acemq._util.aio.pauses import Pauses
 from acemq._util.aio.portal import LoopThread, Portal
 from acemq._util.aio.side_by_side import side_by_side
@@ -32,7 +30,6 @@ __all__ = [
     "LoopThread",
     "LoopWatch",
     "Opening",
-    "OwnLoop",
     "Pauses",
     "Portal",
     "SingleThreadExecutor",
@@ -43,6 +40,7 @@ __all__ = [
     "end_task",
     "in_own_thread",
     "is_cancelled",
+    "is_running_on",
     "mark_as_read",
     "own_lookups",
     "report",
@@ -53,7 +51,6 @@ __all__ = [
     "shield_from_anyio",
     "shielded",
     "side_by_side",
-    "start_eagerly",
     "supervise",
     "wait_until_done",
     "waiting_for",

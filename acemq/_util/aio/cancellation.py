@@ -31,8 +31,7 @@ def is_cancelled() -> bool:
 async def end_task(task: asyncio.Task[Any]) -> None:
     """Cancel `task` until it has ended, and leave its result to the caller.
 
-    Once is not enough for a task that calls a driver: before Python 3.12, the driver's `wait_for` drops a cancellation
-    that comes together with its result.
+    Once is not enough for a task that calls a driver, which may drop a cancellation that comes with its result.
     """
     while task.cancel():
         await asyncio.wait((task,), timeout=CANCEL_AGAIN_SECONDS)
@@ -41,8 +40,8 @@ async def end_task(task: asyncio.Task[Any]) -> None:
 def shielded[T](work: Awaitable[T], *, expected: _Errors = (AcemqError, OSError)) -> asyncio.Future[T]:
     """Wait for `work`, which goes on if the caller is cancelled. The caller then stops waiting at once.
 
-    A failure that comes after that is logged as an error, unless it is `expected`. `asyncio.shield` reports all of them
-    since Python 3.14, also that a closed transport is not connected.
+    A failure that comes after that is logged as an error, unless it is `expected`. `asyncio.shield` reports all of
+    them, also that a closed transport is not connected.
     """
     inner = asyncio.ensure_future(work)
     if inner.done():

@@ -30,7 +30,6 @@ class Deadline:
         """Await `work` until the limit, but at least `least` seconds. False if it was cancelled at the limit."""
         end = time.monotonic() + least
         try:
-            # Until Python 3.12, `asyncio.wait_for` would forget a cancellation that comes as the work ends.
             async with asyncio.timeout_at(_by_loop(max(self._at, end))) as wait:
                 self._waits[wait] = end
                 try:

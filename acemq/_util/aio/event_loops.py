@@ -41,16 +41,17 @@ def _uvloop() -> _LoopFactory:
 def run_in_chosen_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Do what `asyncio.run` does, in a loop of the chosen kind."""
     with closing(work):  # After a wrong setting, Python would also warn that it was never awaited.
-        return _run(work, chosen_loop())
+        return asyncio.run(work, loop_factory=chosen_loop())
 
 
 def run_in_driver_loop[T](work: Coroutine[Any, Any, T]) -> T:
     """Do what `asyncio.run` does, for acemq's own calls to a server. Each driver accepts this loop."""
-    return _run(work, asyncio.SelectorEventLoop if sys.platform == "win32" else None)
+    return asyncio.run(work, loop_factory=asyncio.SelectorEventLoop if sys.platform == "win32" else None)
 
 
-def _run[T](work: Coroutine[Any, Any, T], factory: _LoopFactory | None) -> T:
-    if factory is None:
-        return asyncio.run(work)
-    with asyncio.Runner(loop_factory=factory) as runner:
-        return runner.run(work)
+def is_running_on(loop: asyncio.AbstractEventLoop | None) -> bool:
+    """Whether the caller runs on this event loop."""
+    try:
+        return asyncio.get_running_loop() is loop
+    except RuntimeError:
+        return False

@@ -12,7 +12,7 @@ from acemq._util.aio import run_in_chosen_loop
 from acemq.cli.access import Access
 from acemq.cli.finder import SourceFinder
 from acemq.cli.finder import operator as operator
-from acemq.cli.options import PREFIX, TEN_SECONDS, Json, Prefix, ProgramName, Schema, Timeout, Wide, bounds
+from acemq.cli.options import PREFIX, TEN_SECONDS, Json, Prefix, ProgramName, Schema, Timeout, Wide
 from acemq.cli.options import By as By
 from acemq.cli.settings import JOBS_VARIABLE
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError, UnknownQueueError
@@ -25,12 +25,12 @@ StoreUrl = Annotated[
         "--jobs",
         "--database",
         metavar="URL",
-        help="URL of the job store. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL.",
+        description="URL of the job store. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL.",
     ),
 ]
-JobId = Annotated[str, typer.Argument(metavar="ID", help="Id of a job.")]
-Note = Annotated[str, typer.Option("--note", metavar="TEXT", help="The reason, which is kept in the audit.")]
-Limit = Annotated[int, typer.Option("--limit", help="Number of rows, the newest first.", **bounds(1, 200))]
+JobId = Annotated[str, typer.Argument(metavar="ID", description="Id of a job.")]
+Note = Annotated[str, typer.Option("--note", metavar="TEXT", description="The reason, which is kept in the audit.")]
+Limit = Annotated[int, typer.Option("--limit", description="Number of rows, the newest first.", ge=1, le=200)]
 
 
 class StoreAccess(Access):

@@ -15,7 +15,7 @@ from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.jobs.changing import Delay, NewPriority
 from acemq.cli.jobs.reading import OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
-from acemq.cli.options import Yes, bounds, duration
+from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -34,18 +34,20 @@ CODES = "0, 1, 2, 3, 4, 5"
 _DONE = {"cancel": "cancelled", "requeue": "requeued", "purge": "deleted"}
 _THINGS = {Place.ACTIVE: "pending job", Place.ARCHIVE: "succeeded job", Place.DEAD: "dead job"}
 
-JobIds = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of jobs, at most 1,000.")]
+JobIds = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", description="Ids of jobs, at most 1,000.")]
 OlderThan = Annotated[
     timedelta | None,
-    typer.Option(parser=duration, metavar="TIME", help="Only jobs that are pending or dead for longer than this."),
+    typer.Option(
+        parser=duration, metavar="TIME", description="Only jobs that are pending or dead for longer than this."
+    ),
 ]
-Everything = Annotated[bool, typer.Option("--all", help="All jobs instead of ids or a filter, at most 10,000.")]
+Everything = Annotated[bool, typer.Option("--all", description="All jobs instead of ids or a filter, at most 10,000.")]
 
 
 @command(commands, "cancel", example="acemq jobs cancel ID --note 'wrong month'", codes=CODES)
 def cancel_jobs(
     store: StoreAccess,
-    id: Annotated[str | None, typer.Argument(metavar="[ID]", help="Id of a job.")] = None,
+    id: Annotated[str | None, typer.Argument(metavar="[ID]", description="Id of a job.")] = None,
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
@@ -95,15 +97,16 @@ def requeue_jobs(
     dry_run: DryRun = False,
     yes: Yes = False,
     rate: Annotated[
-        float | None, typer.Option(metavar="N", help="Jobs that become due each second.", **bounds(SLOWEST_PER_SECOND))
+        float | None, typer.Option(metavar="N", description="Jobs that become due each second.", ge=SLOWEST_PER_SECOND)
     ] = None,
     inspected: Annotated[
-        bool, typer.Option("--inspected", help="Also requeue jobs that may be half done. Check their effects.")
+        bool, typer.Option("--inspected", description="Also requeue jobs that may be half done. Check their effects.")
     ] = False,
     repeat_step: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="NAME", help="Repeat this failed step or wait, although others have followed. Can be repeated."
+            metavar="NAME",
+            description="Repeat this failed step or wait, although others have followed. Can be repeated.",
         ),
     ] = None,
     delay: Delay = None,
@@ -170,7 +173,9 @@ def purge_jobs(
     fault: OfFault = None,
     older_than: OlderThan = None,
     everything: Everything = False,
-    done: Annotated[bool, typer.Option("--done", help="Jobs that have succeeded, instead of dead ones.")] = False,
+    done: Annotated[
+        bool, typer.Option("--done", description="Jobs that have succeeded, instead of dead ones.")
+    ] = False,
     dry_run: DryRun = False,
     yes: Yes = False,
     by: By = None,

@@ -17,23 +17,25 @@ commands = typer.Typer()
 
 Assignments = Annotated[
     list[str] | None,
-    typer.Option("--set", metavar="NAME=VALUE", help="Value of an argument: JSON, or plain text. Repeatable."),
+    typer.Option("--set", metavar="NAME=VALUE", description="Value of an argument: JSON, or plain text. Repeatable."),
 ]
-NewPriority = Annotated[int | None, typer.Option("--priority", metavar="N", help="Priority, from -100 to 100.")]
+NewPriority = Annotated[int | None, typer.Option("--priority", metavar="N", description="Priority, from -100 to 100.")]
 Delay = Annotated[
-    timedelta | None, typer.Option("--delay", parser=duration, metavar="TIME", help="Time until the job is due.")
+    timedelta | None, typer.Option("--delay", parser=duration, metavar="TIME", description="Time until the job is due.")
 ]
 
 
 @command(commands, "enqueue", example="acemq jobs enqueue reports.monthly.v1 --app shop.jobs:jobs --set month=2026-07")
 def enqueue_job(
     store: StoreAccess,
-    task: Annotated[str, typer.Argument(metavar="TASK", help="Name of a task.")],
+    task: Annotated[str, typer.Argument(metavar="TASK", description="Name of a task.")],
     assignments: Assignments = None,
-    queue: Annotated[str | None, typer.Option(metavar="NAME", help="Queue instead of that of the task.")] = None,
+    queue: Annotated[str | None, typer.Option(metavar="NAME", description="Queue instead of that of the task.")] = None,
     priority: NewPriority = None,
     delay: Delay = None,
-    group: Annotated[str | None, typer.Option(metavar="NAME", help="Group of the job, such as a tenant.")] = None,
+    group: Annotated[
+        str | None, typer.Option(metavar="NAME", description="Group of the job, such as a tenant.")
+    ] = None,
     by: By = None,
 ) -> None:
     """Enqueue a job. Its arguments are checked against the task, so it needs --app."""
@@ -56,10 +58,12 @@ def edit_job(
     store: StoreAccess,
     id: JobId,
     assignments: Assignments = None,
-    unset: Annotated[list[str] | None, typer.Option(metavar="NAME", help="Argument to remove. Repeatable.")] = None,
+    unset: Annotated[
+        list[str] | None, typer.Option(metavar="NAME", description="Argument to remove. Repeatable.")
+    ] = None,
     priority: NewPriority = None,
     delay: Delay = None,
-    now: Annotated[bool, typer.Option("--now", help="Make a pending job due at once.")] = False,
+    now: Annotated[bool, typer.Option("--now", description="Make a pending job due at once.")] = False,
     by: By = None,
 ) -> None:
     """Change a job that waits or is dead. New arguments are checked against the task, so they need --app."""
@@ -87,10 +91,14 @@ def edit_job(
 def signal_job(
     store: StoreAccess,
     id: JobId,
-    name: Annotated[str, typer.Argument(metavar="NAME", help="Name of the signal, which `acemq jobs show` prints.")],
-    value: Annotated[str | None, typer.Argument(metavar="[JSON]", help="Value of the signal. Default: null.")] = None,
+    name: Annotated[
+        str, typer.Argument(metavar="NAME", description="Name of the signal, which `acemq jobs show` prints.")
+    ],
+    value: Annotated[
+        str | None, typer.Argument(metavar="[JSON]", description="Value of the signal. Default: null.")
+    ] = None,
     signal_id: Annotated[
-        str | None, typer.Option("--id", help="Tells it from an earlier signal with the same value.")
+        str | None, typer.Option("--id", description="Tells it from an earlier signal with the same value.")
     ] = None,
     by: By = None,
 ) -> None:

@@ -46,8 +46,10 @@ def list_workers(store: StoreAccess) -> None:
 @command(commands, "breakers", example="acemq jobs breakers --close mail.send.v1")
 def breakers(
     store: StoreAccess,
-    to_open: Annotated[str | None, typer.Option("--open", metavar="TASK", help="Hold the jobs of a task.")] = None,
-    to_close: Annotated[str | None, typer.Option("--close", metavar="TASK", help="Let them run again.")] = None,
+    to_open: Annotated[
+        str | None, typer.Option("--open", metavar="TASK", description="Hold the jobs of a task.")
+    ] = None,
+    to_close: Annotated[str | None, typer.Option("--close", metavar="TASK", description="Let them run again.")] = None,
     by: By = None,
 ) -> None:
     """List the circuit breakers of tasks, or open or close one."""

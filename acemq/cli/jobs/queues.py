@@ -9,7 +9,7 @@ from msgspec.structs import asdict
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
-from acemq.cli.options import bounds, duration
+from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -19,7 +19,7 @@ from acemq.ops.jobs import jobs as ops
 
 commands = typer.Typer()
 
-QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue, such as default.")]
+QueueName = Annotated[str, typer.Argument(metavar="QUEUE", description="Name of a queue, such as default.")]
 
 
 @command(commands, "queues", example="acemq jobs queues")
@@ -63,7 +63,7 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
 def list_groups(
     store: StoreAccess,
     queue: QueueName,
-    limit: Annotated[int, typer.Option(help="Number of groups.", **bounds(1, 200))] = 10,
+    limit: Annotated[int, typer.Option(description="Number of groups.", ge=1, le=200)] = 10,
 ) -> None:
     """List the groups of a queue that have the most unfinished jobs."""
 
@@ -99,8 +99,10 @@ def resume_queue(store: StoreAccess, queue: QueueName, by: By = None) -> None:
 def cap_queue(
     store: StoreAccess,
     queue: QueueName,
-    number: Annotated[str, typer.Argument(metavar="N|none", help="Most jobs that run at once; none removes the cap.")],
-    per_group: Annotated[bool, typer.Option("--per-group", help="Set the cap of each group instead.")] = False,
+    number: Annotated[
+        str, typer.Argument(metavar="N|none", description="Most jobs that run at once; none removes the cap.")
+    ],
+    per_group: Annotated[bool, typer.Option("--per-group", description="Set the cap of each group instead.")] = False,
     by: By = None,
 ) -> None:
     """Limit the running jobs of a queue over all workers. A lower cap cancels nothing."""
@@ -118,9 +120,11 @@ def cap_queue(
 def limit_queue(
     store: StoreAccess,
     queue: QueueName,
-    number: Annotated[str, typer.Argument(metavar="N|none", help="Most starts in a period; none removes the limit.")],
+    number: Annotated[
+        str, typer.Argument(metavar="N|none", description="Most starts in a period; none removes the limit.")
+    ],
     per: Annotated[
-        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="The period. Default: 1s.")
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", description="The period. Default: 1s.")
     ] = None,
     by: By = None,
 ) -> None:
@@ -137,12 +141,12 @@ def keep_queue(
     store: StoreAccess,
     queue: QueueName,
     done: Annotated[
-        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="Retention of succeeded jobs.")
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", description="Retention of succeeded jobs.")
     ] = None,
     dead: Annotated[
-        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="Retention of dead jobs.")
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", description="Retention of dead jobs.")
     ] = None,
-    reset: Annotated[bool, typer.Option("--reset", help="Return to the retention of the workers.")] = False,
+    reset: Annotated[bool, typer.Option("--reset", description="Return to the retention of the workers.")] = False,
     by: By = None,
 ) -> None:
     """Set how long the ended jobs of a queue are kept. Workers delete older ones."""

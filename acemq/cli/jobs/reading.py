@@ -27,22 +27,22 @@ LISTED_CHARACTERS = 40
 
 commands = typer.Typer()
 
-OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="Only jobs of this queue.")]
-OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
-OfTag = Annotated[str | None, typer.Option("--tag", metavar="TEXT", help="Only jobs with this tag.")]
-OfGroup = Annotated[str | None, typer.Option("--group", metavar="TEXT", help="Only jobs of this group.")]
-OfLock = Annotated[str | None, typer.Option("--lock", metavar="TEXT", help="Only jobs with this lock.")]
+OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", description="Only jobs of this queue.")]
+OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", description="Only jobs of this task.")]
+OfTag = Annotated[str | None, typer.Option("--tag", metavar="TEXT", description="Only jobs with this tag.")]
+OfGroup = Annotated[str | None, typer.Option("--group", metavar="TEXT", description="Only jobs of this group.")]
+OfLock = Annotated[str | None, typer.Option("--lock", metavar="TEXT", description="Only jobs with this lock.")]
 OfReason = Annotated[
-    DeadReason | None, typer.Option("--reason", metavar="NAME", help="Only dead jobs with this reason.")
+    DeadReason | None, typer.Option("--reason", metavar="NAME", description="Only dead jobs with this reason.")
 ]
-OfFault = Annotated[str | None, typer.Option("--fault", metavar="HASH", help="Only dead jobs with this fault.")]
+OfFault = Annotated[str | None, typer.Option("--fault", metavar="HASH", description="Only dead jobs with this fault.")]
 
 
 @command(commands, "ls", example="acemq jobs ls --dead --queue reports")
 def list_jobs(
     store: StoreAccess,
-    dead: Annotated[bool, typer.Option("--dead", help="Dead jobs, with their reasons.")] = False,
-    done: Annotated[bool, typer.Option("--done", help="Jobs that have succeeded.")] = False,
+    dead: Annotated[bool, typer.Option("--dead", description="Dead jobs, with their reasons.")] = False,
+    done: Annotated[bool, typer.Option("--done", description="Jobs that have succeeded.")] = False,
     queue: OfQueue = None,
     task: OfTask = None,
     tag: OfTag = None,
@@ -51,12 +51,15 @@ def list_jobs(
     reason: OfReason = None,
     fault: OfFault = None,
     retrying: Annotated[
-        bool, typer.Option("--retrying", help="Only jobs that are tried again after a failure.")
+        bool, typer.Option("--retrying", description="Only jobs that are tried again after a failure.")
     ] = False,
     arg: Annotated[
-        str, typer.Option("--arg", metavar="TEXT", help="Only jobs with this NAME=VALUE, or this text in an argument.")
+        str,
+        typer.Option(
+            "--arg", metavar="TEXT", description="Only jobs with this NAME=VALUE, or this text in an argument."
+        ),
     ] = "",
-    after: Annotated[str | None, typer.Option(metavar="POSITION", help="Go on where a list has ended.")] = None,
+    after: Annotated[str | None, typer.Option(metavar="POSITION", description="Go on where a list has ended.")] = None,
     limit: Limit = 20,
 ) -> None:
     """List jobs. Without an option: those that wait or run."""
@@ -147,7 +150,9 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
 def show_job(
     store: StoreAccess,
     id: JobId,
-    reveal: Annotated[bool, typer.Option("--reveal", help="Show redacted values. The audit records this.")] = False,
+    reveal: Annotated[
+        bool, typer.Option("--reveal", description="Show redacted values. The audit records this.")
+    ] = False,
     by: By = None,
 ) -> None:
     """Show the state, arguments, timeline and history of a job. A dead one also has a next step."""

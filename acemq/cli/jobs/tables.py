@@ -20,7 +20,7 @@ commands = typer.Typer()
 
 @commands.command("schema", epilog="Example: acemq jobs schema postgresql | psql shop.  Exit codes: 0, 2.")
 def print_schema(
-    database: Annotated[str, typer.Argument(help="postgresql, mariadb, mysql or sqlite.")],
+    database: Annotated[str, typer.Argument(description="postgresql, mariadb, mysql or sqlite.")],
     prefix: Prefix = PREFIX,
     schema: Schema = None,
 ) -> None:

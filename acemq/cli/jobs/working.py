@@ -8,7 +8,6 @@ import typer
 from acemq._drivers import django
 from acemq.app import App, Run, program_of
 from acemq.app.no_broker import NO_BROKER_URL
-from acemq.cli.options import bounds
 from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.errors import ConfigurationError
@@ -22,18 +21,18 @@ commands = typer.Typer()
 
 @commands.command("work", epilog="Example: acemq jobs work shop.jobs:jobs reports.  Exit codes: 0, 1, 2, 4, 5.")
 def work(
-    program: Annotated[str, typer.Argument(metavar="MODULE:NAME", help="Your Jobs, such as shop.jobs:jobs.")],
-    queues: Annotated[list[str], typer.Argument(metavar="QUEUE...", help="Names of queues, such as default.")],
+    program: Annotated[str, typer.Argument(metavar="MODULE:NAME", description="Your Jobs, such as shop.jobs:jobs.")],
+    queues: Annotated[list[str], typer.Argument(metavar="QUEUE...", description="Names of queues, such as default.")],
     concurrency: Annotated[
-        int, typer.Option(metavar="N", help="Jobs that run at once in a process.", **bounds(1))
+        int, typer.Option(metavar="N", description="Jobs that run at once in a process.", ge=1)
     ] = 10,
     drain: arguments.Drain = None,
     kill_after: arguments.KillAfter = None,
     until_idle: Annotated[
-        bool, typer.Option("--until-idle", help="End when no job runs and none can start now.")
+        bool, typer.Option("--until-idle", description="End when no job runs and none can start now.")
     ] = False,
     volatile: Annotated[
-        bool, typer.Option("--volatile", help="Accept a store that loses its jobs when this process ends.")
+        bool, typer.Option("--volatile", description="Accept a store that loses its jobs when this process ends.")
     ] = False,
     log_format: arguments.Format = None,
     health_port: arguments.HealthPort = None,

@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from acemq.cli.logs import LogFormat
-from acemq.cli.options import bounds, duration
+from acemq.cli.options import duration
 
 _SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?([kmgt])(i?b?)", re.IGNORECASE)
 
@@ -28,7 +28,7 @@ def _seconds_or_duration(text: str) -> timedelta:
 
 
 def _time(help: str) -> Any:
-    return typer.Option(parser=_seconds_or_duration, metavar="TIME", help=help)
+    return typer.Option(parser=_seconds_or_duration, metavar="TIME", description=help)
 
 
 CloseTimeout = Annotated[
@@ -40,37 +40,45 @@ KillAfter = Annotated[
     _time("Time from SIGTERM until your system kills the process. The start fails if the drain needs longer."),
 ]
 Format = Annotated[
-    LogFormat | None, typer.Option(help="Format of the log, if the program does not set up logging. Default: text.")
+    LogFormat | None,
+    typer.Option(description="Format of the log, if the program does not set up logging. Default: text."),
 ]
 HealthPort = Annotated[
     int | None,
-    typer.Option(metavar="PORT", help="Answer health checks over HTTP: /live, /ready and /health. Default: none."),
+    typer.Option(
+        metavar="PORT", description="Answer health checks over HTTP: /live, /ready and /health. Default: none."
+    ),
 ]
 MetricsPort = Annotated[
     int | None,
-    typer.Option(metavar="PORT", help="Serve metrics for Prometheus. Needs the extra metrics. Default: none."),
+    typer.Option(metavar="PORT", description="Serve metrics for Prometheus. Needs the extra metrics. Default: none."),
 ]
 Host = Annotated[
     str | None,
     typer.Option(
-        metavar="ADDRESS", help="Address of the ports for health and metrics, such as 127.0.0.1. Default: all."
+        metavar="ADDRESS", description="Address of the ports for health and metrics, such as 127.0.0.1. Default: all."
     ),
 ]
 ProcessCount = Annotated[
-    int, typer.Option(metavar="N", help="Run several processes, and replace those that fail.", **bounds(1))
+    int, typer.Option(metavar="N", description="Run several processes, and replace those that fail.", ge=1)
 ]
 MaxJobs = Annotated[
     int | None,
-    typer.Option(metavar="N", help="Replace a process after this many jobs and messages. Default: never.", **bounds(1)),
+    typer.Option(metavar="N", description="Replace a process after this many jobs and messages. Default: never.", ge=1),
 ]
 MaxMemory = Annotated[
     int | None,
     typer.Option(
-        parser=size, metavar="SIZE", help="Replace a process that uses more memory, such as 512MB. Default: never."
+        parser=size,
+        metavar="SIZE",
+        description="Replace a process that uses more memory, such as 512MB. Default: never.",
     ),
 ]
 Reload = Annotated[
-    bool, typer.Option("--reload", help="For development: start again when a .py file changes. Needs the extra reload.")
+    bool,
+    typer.Option(
+        "--reload", description="For development: start again when a .py file changes. Needs the extra reload."
+    ),
 ]
 ParentSocket = Annotated[int | None, typer.Option("--parent", hidden=True)]
 ProcessNumber = Annotated[int, typer.Option("--number", hidden=True)]

@@ -18,7 +18,7 @@ EPILOG = "Example: acemq run shop.app:app.  Exit codes: 0, 1, 2, 4, and 5 if the
 
 def run_app(
     program: Annotated[
-        str, typer.Argument(metavar="MODULE:NAME", help="Your App or its factory, such as shop.app:app.")
+        str, typer.Argument(metavar="MODULE:NAME", description="Your App or its factory, such as shop.app:app.")
     ],
     url: Url = None,
     close_timeout: arguments.CloseTimeout = None,

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import cast
 from unittest.mock import patch
 
-from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
+from asgiref.sync import async_to_sync, sync_to_async
 from django.db import connections
 from msgspec.structs import replace
 
@@ -70,10 +70,8 @@ def call_inline[T](
     with as_in_autocommit(), kept_open if project.store.is_on_connection_of_test else nullcontext():
         if app is not None:
             return app.call(call)
-        # In the loop of an async caller, asgiref before 3.8 would hand a task to the outer call, which waits for this.
-        has_own_loop = hasattr(AsyncToSync, "launch_map")
         # A worker has none of the caller's context variables, such as the active language.
-        return Context().run(lambda: async_to_sync(call, force_new_loop=has_own_loop)())
+        return Context().run(lambda: async_to_sync(call)())
 
 
 async def read_all(runtime: JobRuntime, place: Place, match: JobFilter) -> list[JobRecord]:

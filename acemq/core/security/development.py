@@ -30,7 +30,7 @@ def check_configured(setting: str, path: str) -> None:
 
 def check_presented(connection: ssl.SSLObject | ssl.SSLSocket, endpoint: str) -> None:
     """Refuse a server that shows a development certificate anywhere in its chain, verified or not."""
-    if any(map(is_for_development, presented_chain(connection))):
+    if any(map(is_for_development, connection.get_unverified_chain())):
         refuse_development(f"the server at {endpoint}", "tls")
 
 
@@ -41,21 +41,6 @@ def refuse_development(who: str, setting: str) -> None:
             f"set {ALLOW_DEVELOPMENT}=1 on a developer's machine",
             setting=setting,
         )
-
-
-def presented_chain(connection: ssl.SSLObject | ssl.SSLSocket) -> list[bytes]:
-    """The certificates that the server has sent, in DER, trusted or not."""
-    public = getattr(connection, "get_unverified_chain", None)  # Python has it from 3.13 on.
-    if public is not None:
-        return list(public())
-    # Older ones have it one level down only; getpeercert() knows the first of the chain and no more.
-    inner = getattr(connection, "_sslobj", None)
-    chain = inner.get_unverified_chain() if inner is not None else None
-    return [each.public_bytes(_DER) for each in chain or ()]
-
-
-_DER = 2
-"""This is the value of `_ssl.ENCODING_DER`."""
 
 
 def is_for_development(certificate: bytes) -> bool:

@@ -6,7 +6,6 @@ with other arguments.
 
 from collections.abc import Iterator, Mapping
 from datetime import timedelta
-from types import MappingProxyType
 from typing import Any, Literal, TypedDict, Unpack, get_args
 
 import msgspec
@@ -27,7 +26,7 @@ RETRY_EXCHANGE = "acemq.retry"
 MAX_PARTITIONS = 10_000
 
 _MILLISECOND = timedelta(milliseconds=1)
-NO_NATIVE_ARGUMENTS: NativeArguments = MappingProxyType({})
+NO_NATIVE_ARGUMENTS: NativeArguments = frozendict()
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -71,7 +70,7 @@ class Queue(msgspec.Struct, frozen=True):
     ordered: bool = False
     lease: timedelta | None = None
     rungs: tuple[timedelta, ...] = ()
-    native: NativeArguments = msgspec.field(default_factory=lambda: NO_NATIVE_ARGUMENTS)
+    native: NativeArguments = NO_NATIVE_ARGUMENTS
     partitions: int | None = None
     part_of: WholeQueue | None = None
     external: bool = False

@@ -69,7 +69,7 @@ class WaitRequest(NamedTuple):
     name: str
     limit: Duration | None = None
     saga_step: str | None = None
-    signals: Mapping[str, object] = MappingProxyType({})
+    signals: Mapping[str, object] = frozendict()
     """The type of each signal that ends it."""
     is_single: bool = False
     """It has the name of its signal, and is the only wait for it."""
@@ -537,7 +537,7 @@ class DirectCall:
     has_lease = True
     has_new_attempts = False
     worker = ""
-    results: Mapping[str, Any] = MappingProxyType({})
+    results: Mapping[str, Any] = frozendict()
     step_results: Mapping[str, Any] = results
     extra_seconds = 0.0
     steps: StepControl

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, cast
 from weakref import WeakSet
 
-from acemq._util.aio import Portal
+from acemq._util.aio import Portal, is_running_on
 from acemq._util.aio.forks import after_fork
 from acemq._util.aio.greenlets import expecting_real_threads
 from acemq._util.aio.no_loop import run_at_once
@@ -256,7 +256,7 @@ class _StoreInAnyLoop:
 
         async def call(*args: object, **kwargs: object) -> object:
             stay = store_loop.stay
-            if stay is None or (ready := stay.ready) is None or not ready.is_current():
+            if stay is None or not is_running_on(stay.ready):
                 before_opening()
                 work = partial(getattr(store, name), *args, **kwargs)
                 return await store_loop.call(work, can_repeat=name in _READS, is_patient=is_patient)

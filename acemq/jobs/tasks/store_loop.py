@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from weakref import WeakSet, WeakValueDictionary, ref
 
-from acemq._util.aio import LoopThread, OwnLoop, shielded
+from acemq._util.aio import LoopThread, shielded
 from acemq._util.aio.forks import after_fork, never_finalize
 from acemq._util.aio.portal import LoopEndedError, call_in, has_stopped
 from acemq._util.inspection import implements
@@ -32,7 +32,7 @@ class Stay:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
-        self.ready: OwnLoop | None = None
+        self.ready: asyncio.AbstractEventLoop | None = None
         """The loop of the store while it takes calls, otherwise `None`."""
         self.calls = 0
         self.is_held = self.has_loop_ended = False
@@ -204,7 +204,7 @@ class StoreLoop:
     async def _open(self, stay: Stay) -> None:
         await self.store.open()
         if stay.closing is None:
-            stay.ready = OwnLoop()
+            stay.ready = asyncio.get_running_loop()
 
     @staticmethod
     async def _guard(owner: ref[StoreLoop], of_stay: ref[Stay]) -> AsyncGenerator[None]:

@@ -5,6 +5,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from itertools import batched
 from typing import Literal
 
 import msgspec
@@ -179,10 +180,9 @@ async def requeue(
             if len(found) >= scope.most:
                 break
     found = sorted(found[: scope.most])
-    for start in range(0, len(found), JOBS_PER_TRANSACTION):
+    for batch in batched(found, JOBS_PER_TRANSACTION, strict=False):
         if not tally.goes_on:
             return tally.result
-        batch = found[start : start + JOBS_PER_TRANSACTION]
         await tally.change(len(batch), partial(requeue_some, [id for _, id in batch]), Cursor(*batch[-1]))
     tally.no_more_found()
     return tally.result

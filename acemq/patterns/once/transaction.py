@@ -37,11 +37,6 @@ class ClaimTransaction:
         """False if the dependency has no `begin()` block, and is going to close the connection under its session."""
         return self._has_begin_block or not isinstance(self._session.bind, Connection)
 
-    @property
-    def is_block_committing(self) -> bool:
-        """Whether the `begin()` block of the dependency has begun its commit, and has not ended it."""
-        return self._has_begin_block and self._may_commit and self._has_tried_commit and self._is_current
-
     def allow_commit(self) -> None:
         """Let the dependency that has opened the session write its last rows and commit. Then ask `needs_commit`."""
         self._may_commit = True

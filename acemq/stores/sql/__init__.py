@@ -1,4 +1,4 @@
-"""Stores in PostgreSQL, MySQL, MariaDB and SQLite, on SQLAlchemy 2."""
+"""Stores in PostgreSQL, MySQL, MariaDB and SQLite, on SQLAlchemy."""
 
 from acemq.stores.sql.idempotency import DbIdempotencyStore as DbIdempotencyStore
 from acemq.stores.sql.offsets import DbOffsetStore as DbOffsetStore

@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import count
+from itertools import batched, count
 from math import inf
 from typing import Any, NamedTuple
 
@@ -81,8 +81,7 @@ class Batcher:
     def submit(self, entries: list[BatchEntry], within: float) -> list[asyncio.Future[Sequence[PublishResult]]]:
         """When the futures are done, each entry has its result."""
         return [
-            self.coalescer.submit(entries[at : at + MAX_BATCH_ENTRIES], within).future
-            for at in range(0, len(entries), MAX_BATCH_ENTRIES)
+            self.coalescer.submit(part, within).future for part in batched(entries, MAX_BATCH_ENTRIES, strict=False)
         ]
 
     def _time_out(self, request: BatchRequest[BatchEntry, PublishResult]) -> None:

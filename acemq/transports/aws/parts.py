@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-from acemq._util.aio import OwnLoop
 from acemq.transports.base.leases import PulledDeliveries
 
 from .directory import AwsDirectory
@@ -23,7 +22,7 @@ RELEASE_SECONDS = 0.7
 
 class AwsParts:
     def __init__(self, region: str, options: AwsOptions, on_change: Callable[[], None]) -> None:
-        self.own_loop = OwnLoop()
+        self.loop = asyncio.get_running_loop()
         self.server = AwsReconnector(region, options, self._connection_changed)
         self.directory = AwsDirectory(self.server)
         self.routes = TopicRoutes(self.server, self.directory)

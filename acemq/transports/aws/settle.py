@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import cache
+from itertools import batched
 from math import ceil
 from typing import Any
 
@@ -114,7 +115,7 @@ class AwsSettler:
         return [_LOST if lease is None else self._renewal(lease, entries[lease], now) for lease in leases]
 
     async def renew_apart(self, batch: Sequence[Delivery], until: float) -> list[Delivery]:
-        async def write_part(client: Any, address: str, leases: list[SqsLease]) -> list[SqsLease]:
+        async def write_part(client: Any, address: str, leases: Sequence[SqsLease]) -> list[SqsLease]:
             seconds = max(ceil(until - self._now()), 1)
             entries = [
                 {"Id": str(at), "ReceiptHandle": lease.handle, "VisibilityTimeout": seconds}
@@ -131,9 +132,9 @@ class AwsSettler:
                     if lease.is_live(now := self._now()) and until - now < lease.longest_visibility(now):
                         by_queue.setdefault(lease.queue.address, []).append(lease)
                 calls = [
-                    write_part(client, address, some[at : at + MAX_BATCH_ENTRIES])
+                    write_part(client, address, part)
                     for address, some in by_queue.items()
-                    for at in range(0, len(some), MAX_BATCH_ENTRIES)
+                    for part in batched(some, MAX_BATCH_ENTRIES, strict=False)
                 ]
                 parts = await asyncio.gather(*calls, return_exceptions=True)  # the others are tried again
             return [lease for part in parts if isinstance(part, list) for lease in part]

@@ -49,7 +49,6 @@ class Coalescer[Item, Answer]:
         self._may_send = may_send
         self._waiting: deque[BatchRequest[Item, Answer]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
-        # The loop is kept, because asking for it is a system call on Python 3.11.
         self._loop = asyncio.get_running_loop()
         self._is_scheduled = False
         self._open: dict[BatchRequest[Item, Answer], None] = {}

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, Protocol
 
-from acemq._util.aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
+from acemq._util.aio import end_task, is_running_on, mark_as_read, run_to_end, shielded
 from acemq._util.inspection import check_plain_function
 from acemq.core.clock import Clock, check_duration
 from acemq.core.transport import Phase, TransportError, TransportState, WrongLoop
@@ -19,7 +19,7 @@ from .reconnecting import BaseReconnector
 class OpenParts(Protocol):
     """The connections and tasks of an open transport. Each opening makes new ones. Times are in seconds."""
 
-    own_loop: OwnLoop
+    loop: asyncio.AbstractEventLoop
 
     async def open(self, within: float, /) -> None:
         """Return once connected; try until cancelled. Raises at once what waiting does not solve."""
@@ -140,12 +140,12 @@ class LifeCycle[P: OpenParts](ABC):
         parts = self._parts
         if parts is None or self._phase in _ENDED_PHASES:
             raise ClosedError(f"{self._name} is {'closed' if self._phase is not Phase.NEW else 'not open yet'}")
-        if not parts.own_loop.is_current():  # saves a call for each publish
+        if not is_running_on(parts.loop):  # saves a call for each publish
             self._check_loop(parts)
         return parts
 
     def _check_loop(self, parts: P) -> None:
-        if not parts.own_loop.is_current():
+        if not is_running_on(parts.loop):
             raise WrongLoop(f"{self._name} belongs to the event loop that opened it; open one per loop")
 
     @property

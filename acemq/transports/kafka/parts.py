@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 
-from acemq._util.aio import OwnLoop, end_task, supervise
+from acemq._util.aio import end_task, supervise
 from acemq.core.security.exposure import warn_if_exposed
 from acemq.errors import AcemqError
 
@@ -33,7 +33,7 @@ _LEAST_CLOSING_SECONDS = 0.5
 class KafkaParts:
     def __init__(self, address: KafkaAddress, options: KafkaOptions, on_change: Callable[[], None]) -> None:
         warn_if_exposed(log, [host for host, _ in address.nodes], options.tls, to_encrypt="kafkas://")
-        self.own_loop = OwnLoop()
+        self.loop = asyncio.get_running_loop()
         self.lost = Counter[str]()
         """Offsets that retention has deleted before they were read, by queue."""
         self.unmatched = Counter[str]()

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Collection, Mapping
+from itertools import batched
 from typing import NamedTuple
 
 from acemq.core.transport import AccessDenied
@@ -174,10 +175,8 @@ class Positions:
             held = {receipt.message.key() for feed in feeds.values() for receipt in feed.unsettled}
             for each in inputs:
                 keys = list((await self._tables.letters(each.topic, each.number)).offsets.keys() - held)
-                for at in range(0, len(keys), 10_000):
-                    await self._writer.write_all(
-                        [NewRecord(*each.partition, key, None) for key in keys[at : at + 10_000]]
-                    )
+                for part in batched(keys, 10_000, strict=False):
+                    await self._writer.write_all([NewRecord(*each.partition, key, None) for key in part])
                 if each.partition in feeds:
                     feeds[each.partition].drop_before(feeds[each.partition].position)
             return

@@ -37,11 +37,11 @@ class Profile(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str
     capabilities: Capabilities
-    by_type: Mapping[str, Mapping[str, Any]] = msgspec.field(default_factory=lambda: MappingProxyType({}))
+    by_type: Mapping[str, Mapping[str, Any]] = frozendict()
     """Capabilities that differ for a type of queue."""
-    of_ordered: Mapping[str, Any] = msgspec.field(default_factory=lambda: MappingProxyType({}))
+    of_ordered: Mapping[str, Any] = frozendict()
     """Capabilities that differ for a queue with `ordered=True`."""
-    of_exchanges: Mapping[str, Any] = msgspec.field(default_factory=lambda: MappingProxyType({}))
+    of_exchanges: Mapping[str, Any] = frozendict()
     """Capabilities that differ for exchanges."""
     native: str = "memory"
     """The transport whose native arguments it reads."""

@@ -1,6 +1,7 @@
 """A series of calls to the broker, of which each may fail and thereby close its channel."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from itertools import batched
 
 from aiormq import Channel, spec
 
@@ -54,7 +55,7 @@ class BrokerCalls:
                 broker.on_answer = self.on_answer
                 return await broker.for_each(do, some)
 
-        parts = [items[at : at + ITEMS_PER_CHANNEL] for at in range(0, len(items), ITEMS_PER_CHANNEL)]
+        parts = list(batched(items, ITEMS_PER_CHANNEL, strict=False))
         results = await side_by_side(on_own_channel, parts, most=MAX_CHANNELS_AT_ONCE)
         return [result for of_part in results for result in of_part]
 

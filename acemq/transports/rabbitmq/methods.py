@@ -4,38 +4,20 @@ aiormq's own calls go through pamqp. That accepts names of Latin letters, digits
 `ValueError` for others. RabbitMQ accepts 255 bytes of any UTF-8.
 """
 
-import struct
 from collections.abc import Awaitable, Mapping
-from copy import copy
-from typing import Any, cast
+from typing import cast
 
 import aiormq
 from aiormq import spec
 from aiormq.abc import ArgumentsType
-from pamqp.base import Frame
 
 from acemq.core.headers import HeaderValue
 from acemq.core.topology import Binding, Declaration, check_key
 from acemq.core.transport import Kind, TransportError
 from acemq.errors import ConfigurationError
 
-from . import field_table
 
-
-class _WithArguments(Frame):
-    """A method that ends with a table of arguments."""
-
-    def marshal(self) -> bytes:
-        try:
-            return super().marshal()
-        except struct.error:  # pamqp 3 cannot write the numbers from -128 to -1
-            bare: Any = copy(self)
-            arguments, bare.arguments = bare.arguments, {}
-            head = Frame.marshal(bare)
-            return head.removesuffix(field_table.encode({})) + field_table.encode(arguments)
-
-
-class _QueueDeclare(_WithArguments, spec.Queue.Declare):
+class _QueueDeclare(spec.Queue.Declare):
     def validate(self) -> None:
         """Do nothing: the broker checks the names. The classes below do the same."""
 
@@ -56,7 +38,7 @@ class _QueueDelete(spec.Queue.Delete):
     def validate(self) -> None: ...
 
 
-class _ExchangeDeclare(_WithArguments, spec.Exchange.Declare):
+class _ExchangeDeclare(spec.Exchange.Declare):
     def validate(self) -> None: ...
 
 
@@ -64,7 +46,7 @@ class _ExchangeDelete(spec.Exchange.Delete):
     def validate(self) -> None: ...
 
 
-class _Consume(_WithArguments, spec.Basic.Consume):
+class _Consume(spec.Basic.Consume):
     def validate(self) -> None: ...
 
 

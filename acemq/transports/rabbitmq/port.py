@@ -15,7 +15,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq._util.aio import OwnLoop, shielded, supervise
+from acemq._util.aio import shielded, supervise
 from acemq._util.checks import check_range
 from acemq.core.clock import Clock, check_duration
 from acemq.core.retry import Backoff
@@ -73,8 +73,7 @@ class _OpenTransport:
         clock: Clock,
         capabilities_of: Callable[[str], Capabilities],
     ) -> None:
-        self.own_loop = OwnLoop()
-        self.loop = self.own_loop.loop
+        self.loop = asyncio.get_running_loop()
         self.authenticator = authenticator
         self.reconnectors = reconnectors
         self.topology = DeclaredTopology(self.reconnectors[-1], clock)

@@ -133,9 +133,7 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
     def streams(self) -> tuple[StreamReader, StreamWriter]:
         """The streams that aiormq reads and writes."""
         assert self._transport is not None
-        # Kept here: aiormq 6 drops it unclosed, which would close the socket early and with a warning.
-        self._writer = StreamWriter(self._transport, self, self.reader, self._loop)
-        return self.reader, self._writer
+        return self.reader, StreamWriter(self._transport, self, self.reader, self._loop)
 
     # Channels
 

@@ -27,9 +27,6 @@ _MIN_UNACKED_TO_DELAY = 32
 """With fewer unacknowledged deliveries no ack waits. With a small prefetch, the broker needs each to deliver more."""
 _MAX_REQUEUES_IN_PLACE = 100
 """For more requeues at once, a channel that is not used otherwise is closed instead."""
-# On Python 3.11, reading a member of an enum costs as much as a call.
-_REQUEUE = Verb.REQUEUE
-_DONE = Settled.DONE
 
 
 class DeliveryHandle(msgspec.Struct, eq=False):
@@ -98,7 +95,7 @@ class UnackedDeliveries:
             self._is_turn_scheduled = True
             self._protocol.call_before_flush(self._end_turn)
         # A drop is an ack, too: a reject would feed the dead-letter exchange of the queue.
-        (self._requeues if verb is _REQUEUE else self._acks).append(tag)
+        (self._requeues if verb is Verb.REQUEUE else self._acks).append(tag)
         return True
 
     def dead_letter(self, tag: int) -> bool:
@@ -209,11 +206,11 @@ def settle(settlement: Settlement) -> Settled:
         refusal = CapabilityError("rabbitmq", *_UNSUPPORTED_REQUEUES["delay" if settlement.delay else "headers"])
         log.error("settling %r of %r: %s", delivery.message_id, delivery.queue, refusal)
         return Settled.FAILED
-    if settlement.verb is _REQUEUE and not handle.unacked.may_requeue:
+    if settlement.verb is Verb.REQUEUE and not handle.unacked.may_requeue:
         log.error("settling %r of %r: a stream cannot requeue an entry", delivery.message_id, delivery.queue)
         return Settled.FAILED
     if handle.unacked.settle(handle.tag, settlement.verb):
-        return _DONE
+        return Settled.DONE
     return _report_stale(delivery, handle)
 
 

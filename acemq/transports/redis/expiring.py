@@ -5,6 +5,7 @@ its queues afterwards.
 """
 
 from collections.abc import Sequence
+from itertools import batched
 
 from acemq._drivers.redis import Argument
 
@@ -34,6 +35,5 @@ class ExpiringQueues:
         await self._change(("remove", listed_before), names)
 
     async def _change(self, verb: tuple[Argument, ...], names: Sequence[str]) -> None:
-        for first in range(0, len(names), MAX_ITEMS_PER_SCRIPT):
-            part = names[first : first + MAX_ITEMS_PER_SCRIPT]
+        for part in batched(names, MAX_ITEMS_PER_SCRIPT, strict=False):
             await self._server.run(scripts.LIST_EXPIRING, (self.key,), (*verb, *part))

@@ -202,7 +202,7 @@ class RedisFetcher:
         woken = connection.send(b"BLPOP", own_key, wake_ups, MAX_WAIT_SECONDS, blocks=MAX_WAIT_SECONDS)
         fetched = connection.send_script(scripts.FETCH, (len(queue.keys) + 1, *queue.keys, own_key, *arguments))
         if wait < MAX_WAIT_SECONDS - _SERVER_TICK_SECONDS:
-            timer = self._parts.own_loop.loop.call_later(wait, self._end_wait, 1)
+            timer = self._parts.loop.call_later(wait, self._end_wait, 1)
         try:
             result = await fetched
         finally:

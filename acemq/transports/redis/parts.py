@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from acemq._drivers.redis import RedisAddress
-from acemq._util.aio import OwnLoop, supervise
+from acemq._util.aio import supervise
 from acemq.errors import AcemqError
 from acemq.transports.base.leases import PulledDeliveries
 
@@ -26,7 +26,7 @@ RELEASE_SECONDS = 0.7
 
 class RedisParts:
     def __init__(self, address: RedisAddress, options: RedisOptions, on_change: Callable[[], None]) -> None:
-        self.own_loop = OwnLoop()
+        self.loop = asyncio.get_running_loop()
         self.server: RedisReconnector = RedisReconnector(
             address, options, on_change=self._connection_changed, prepare=lambda: self.topology.refresh()
         )

@@ -8,6 +8,7 @@ import logging
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from functools import partial
+from itertools import batched
 from typing import cast
 
 from acemq._drivers.redis import Argument, ReplyLost
@@ -88,8 +89,7 @@ class RedisSettler:
             renewed = list[EntryLease]()
             try:
                 for queue, changes in _by_queue([(lease, action) for lease in leases]).items():
-                    for at in range(0, len(changes), MAX_ITEMS_PER_SCRIPT):
-                        part = changes[at : at + MAX_ITEMS_PER_SCRIPT]
+                    for part in batched(changes, MAX_ITEMS_PER_SCRIPT, strict=False):
                         stale, _ = await client.run(scripts.SETTLE, queue.keys, _arguments(queue, part))
                         lost = {index for index, _ in stale}
                         renewed += [lease for index, (lease, _) in enumerate(part) if index not in lost]
@@ -154,7 +154,7 @@ class RedisSettler:
         return results
 
 
-def _arguments(queue: RedisQueue, changes: list[Change]) -> list[Argument]:
+def _arguments(queue: RedisQueue, changes: Sequence[Change]) -> list[Argument]:
     arguments: list[Argument] = [*queue.arguments]
     for lease, action in changes:
         arguments += (lease.member, lease.fetch_id, action)

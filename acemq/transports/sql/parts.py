@@ -5,7 +5,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
 
-from acemq._util.aio import OwnLoop
 from acemq.core.envelope import new_id
 from acemq.core.transport import (
     Capabilities,
@@ -37,8 +36,7 @@ class SqlParts:
         self._ids = count(1)
         self.subscriptions: set[Subscription] = set()
         self.pulled = PulledDeliveries[DeliveryHandle]()
-        self.own_loop = OwnLoop()
-        self.loop = self.own_loop.loop
+        self.loop = asyncio.get_running_loop()
         self.reconnector = Reconnector(
             database,
             on_change=changed,

@@ -4,7 +4,6 @@ import os
 import time
 from collections.abc import Callable
 
-import django
 from django.conf import settings
 from django.db import connection
 
@@ -16,10 +15,8 @@ if hasattr(settings, "CELERY_BROKER_URL"):
     from benches.clients.django_site.celery import app
 
     task = app.task
-elif django.VERSION >= (6,):
-    from django.tasks import task
 else:
-    from django_tasks import task
+    from django.tasks import task
 
 
 def _with_options(function: Callable[[int], None]) -> Callable[[int], None]:

@@ -90,7 +90,7 @@ class Meter:
 
     def _note(self, frame, event, _):
         code = frame.f_code
-        if event != "call" or code.co_name.endswith("comp>"):  # From Python 3.12 on, a comprehension is not a call.
+        if event != "call":
             return
         if not any(map(code.co_filename.__contains__, UNCOUNTED)):
             self._laps[-1][f"{code.co_filename} {code.co_qualname}"] += 1

@@ -4,7 +4,6 @@ import asyncio
 import inspect
 import io
 import sqlite3
-import sys
 import threading
 from contextlib import AsyncExitStack, closing, suppress
 from types import SimpleNamespace
@@ -201,7 +200,6 @@ async def test_a_test_may_keep_its_own_transaction_open(books):
             assert await books.fail_after(step=["SAVEPOINT one", DEBIT, "RELEASE one"]) == ("succeeded", [])
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="sqlite3 has no autocommit=")
 @pytest.mark.parametrize("driver", ["aiosqlite", "default sqlite3"])
 @pytest.mark.parametrize(("step", "outcome"), [([DEBIT], REFUSED), ([DEBIT, "commit"], BOOKED)], ids=str)
 async def test_only_a_write_counts_if_each_commit_begins_a_transaction(books, driver, step, outcome):

@@ -1,7 +1,6 @@
 """A session that an `async` handler has passed to a thread or task, and then left behind."""
 
 import asyncio
-import inspect
 import sqlite3
 import threading
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -115,8 +114,7 @@ def in_executor(call, session):
 
 def by_anyio(call, session):
     run_sync = anyio.to_thread.run_sync
-    option = "abandon_on_cancel" if "abandon_on_cancel" in inspect.signature(run_sync).parameters else "cancellable"
-    return run_sync(call, session, **{option: True})
+    return run_sync(call, session, abandon_on_cancel=True)
 
 
 @pytest.mark.parametrize("in_thread", [asyncio.to_thread, by_context, in_repository, in_executor, by_anyio])

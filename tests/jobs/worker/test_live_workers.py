@@ -76,9 +76,8 @@ async def work_greedily(url, queue, block, stop, options):
             while not stop.is_set():
                 await asyncio.sleep(block / 4)
                 stop.wait(block)
-        # On Python 3.11, asyncmy loses a cancellation that arrives just as its socket connects.
-        while holding.cancel():
-            await asyncio.wait([holding], timeout=1)
+        holding.cancel()
+        await asyncio.wait([holding])
 
     async with AsyncExitStack() as stack:
         if engine is not None:

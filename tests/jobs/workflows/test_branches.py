@@ -1,7 +1,6 @@
 """Branches of a handler: none is cut off, and a replay decides each race as the first run did."""
 
 import asyncio
-import sys
 import time
 from contextlib import suppress
 from datetime import timedelta
@@ -363,7 +362,6 @@ async def test_the_winner_stays_although_the_loser_ends_before_the_next_call(wor
     assert world.calls == [True, True]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="Eager tasks need Python 3.12.")
 @pytest.mark.parametrize("detour", [asyncio.sleep, response_after])
 async def test_an_eager_task_factory_hides_no_branch_of_anyio(world, start, detour):
     async def ask(job):

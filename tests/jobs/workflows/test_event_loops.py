@@ -1,7 +1,6 @@
 """A worker follows the timers of its handlers on each kind of event loop."""
 
 import asyncio
-import sys
 import time
 
 import pytest
@@ -16,8 +15,6 @@ def uvloop():
 
 
 def eager_loop():
-    if sys.version_info < (3, 12):
-        pytest.skip("Eager tasks need Python 3.12.")
     loop = asyncio.new_event_loop()
     loop.set_task_factory(asyncio.eager_task_factory)
     return loop

@@ -1,7 +1,6 @@
 """A failure counts only if the code has acted on it, and a replay keeps calls and outcomes in their order."""
 
 import asyncio
-import sys
 from contextlib import suppress
 from datetime import timedelta
 
@@ -304,9 +303,7 @@ async def test_a_retry_may_leave_out_the_branches_of_rows_that_are_done(world, s
     assert sorted(world.calls) == list("abc")
 
 
-async def test_a_swallowed_error_behind_a_time_limit_leads_to_the_deposit_or_the_refund(world, run):
-    """Python 3.11 makes a branch for `wait_for`, so the step is retried there."""
-
+async def test_a_swallowed_error_behind_a_time_limit_leads_to_the_refund(world, run):
     async def code(job):
         is_paid = False
         with suppress(ConnectionError):
@@ -316,7 +313,7 @@ async def test_a_swallowed_error_behind_a_time_limit_leads_to_the_deposit_or_the
             await job.step("refund", world.do, "refund")
 
     assert (await run(code)).state == "succeeded"
-    assert world.calls == ["try", "try" if sys.version_info < (3, 12) else "refund"]
+    assert world.calls == ["try", "refund"]
 
 
 async def test_a_death_names_the_failures_that_a_requeue_does_not_repeat(world, start):

@@ -1,7 +1,6 @@
 """The sleeps and timeouts of asyncio keep their places among the outcomes of steps."""
 
 import asyncio
-import sys
 import time
 from contextlib import suppress
 
@@ -56,7 +55,6 @@ async def test_a_step_that_ends_together_with_its_timeout_keeps_its_place(replay
     assert (set(first), others) == ({False, True}, [first] * 2)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="Eager tasks need Python 3.12.")
 async def test_an_eager_branch_gets_no_recorded_outcome_in_the_midst_of_the_handler(replayed):
     async def code(job):
         task = slow_step(job, 1)

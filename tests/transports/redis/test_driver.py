@@ -9,8 +9,7 @@ from redis.asyncio import Connection
 
 import acemq
 from acemq import ConfigurationError, MissingExtraError, RedisIdempotencyStore
-from acemq._drivers.redis.requirements import check_packages
-from acemq._util.extras import OLDEST_VERSIONS
+from acemq._util.extras import OLDEST_VERSIONS, check_extra
 from acemq.jobs import Jobs
 from tests.services.server import LOOPBACK
 
@@ -22,11 +21,11 @@ def test_the_check_has_the_bounds_of_the_extra():
     assert bounds == [f"{package}>={version}" for package, version in OLDEST_VERSIONS["redis"].items()]
 
 
-@pytest.mark.parametrize(("package", "version"), [("redis", "4.6.0"), ("hiredis", "3.1.1")])
+@pytest.mark.parametrize(("package", "version"), [("redis", "5.3.1"), ("hiredis", "3.4.0")])
 def test_an_old_package_is_refused(monkeypatch, package, version):
     monkeypatch.setattr(f"{package}.__version__", version)
     with pytest.raises(MissingExtraError, match=rf"package {package} {version} is older.*acemq\[redis\]"):
-        check_packages()
+        check_extra("redis", "Redis")
 
 
 @pytest.mark.parametrize("use", [acemq.connect, Jobs, RedisIdempotencyStore])

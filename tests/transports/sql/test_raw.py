@@ -2,7 +2,6 @@
 
 import asyncio
 import sqlite3
-import sys
 from collections.abc import AsyncIterator
 from importlib import import_module
 from pathlib import Path
@@ -134,15 +133,9 @@ async def test_a_connection_that_is_closed_is_refused(mq: AceMQ, url: str, drive
 
 
 @pytest.mark.parametrize("driver", ["sqlite3"], indirect=True)
-async def test_sqlite_in_the_autocommit_mode_of_python_312_has_no_transaction_until_one_is_begun(
-    mq: AceMQ, url: str
-) -> None:
+async def test_sqlite_in_autocommit_mode_has_no_transaction_until_one_is_begun(mq: AceMQ, url: str) -> None:
     path = url.removeprefix("sqlite:///")
-    if sys.version_info >= (3, 12):
-        raw = sqlite3.connect(path, autocommit=True)
-    else:
-        looks = {"__module__": "sqlite3", "autocommit": True}
-        raw = sqlite3.connect(path, factory=type("Connection", (sqlite3.Connection,), looks))
+    raw = sqlite3.connect(path, autocommit=True)
     with pytest.raises(PublishRefusedError, match="no transaction is in progress"):
         await mq.send("q", 1, transaction=raw)
     raw.execute("BEGIN")
@@ -218,7 +211,6 @@ async def test_aiosqlite_begins_its_transaction_at_the_first_write_by_default(mq
     assert await bodies(mq, "q") == [2]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="sqlite3 has no `autocommit` yet")
 @pytest.mark.parametrize("driver", ["aiosqlite"], indirect=True)
 async def test_aiosqlite_in_autocommit_mode_is_refused(mq: AceMQ, url: str) -> None:
     async with import_module("aiosqlite").connect(url.removeprefix("sqlite:///"), autocommit=True) as raw:

@@ -41,7 +41,7 @@ async def test_open_ends_at_its_limit_although_the_driver_drops_a_cancellation(m
         nonlocal attempts
         attempts += 1
         if attempts == 1:
-            with suppress(asyncio.CancelledError):  # as `wait_for` may before Python 3.12
+            with suppress(asyncio.CancelledError):
                 await asyncio.Event().wait()
         raise NotConnected("the server has closed the connection")
 

@@ -40,31 +40,13 @@ async def log_in_on_loop(connect: Callable[[], Any], pending: set[PendingLogin],
     pending.add(login := PendingLogin(give_up, now))
     try:
         async with limit:
-            return await _connect_unless_cancelled(connect)
+            return await greenlet_spawn(connect)
     except TimeoutError:
         if limit.expired():
             raise TimeoutError(_NO_ANSWER) from None
         raise
     finally:
         pending.discard(login)
-
-
-async def _connect_unless_cancelled(connect: Callable[[], Any]) -> Any:
-    """asyncmy uses `wait_for`, which on Python 3.11 drops a cancellation that comes together with the outcome."""
-    task = asyncio.current_task()
-    assert task is not None
-    earlier = task.cancelling()
-    try:
-        connection = await greenlet_spawn(connect)
-    except Exception:
-        if task.cancelling() <= earlier:
-            raise
-    else:
-        if task.cancelling() <= earlier:
-            return connection
-        with suppress(Exception):
-            await greenlet_spawn(connection.close)
-    raise asyncio.CancelledError
 
 
 def log_in_from_thread(connect: Callable[[], Any], pending: set[PendingLogin], now: int) -> Any:

@@ -67,7 +67,7 @@ class StoreAdmin(admin.ModelAdmin):
     acts: Mapping[str, AdminAct]
     search_fields = ("id",)
     sortable_by = ()
-    show_facets = admin.ShowFacets.NEVER if hasattr(admin, "ShowFacets") else None  # Facets exist since Django 5.
+    show_facets = admin.ShowFacets.NEVER
 
     def listing(self, request: HttpRequest, search: str, after: str | None) -> Listing:
         raise NotImplementedError

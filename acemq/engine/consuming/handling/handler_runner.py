@@ -13,7 +13,7 @@ from typing import Any
 from opentelemetry.trace import Span
 
 from acemq._drivers.sentry import enter_scope
-from acemq._util.aio import start_eagerly, waiting_for
+from acemq._util.aio import waiting_for
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
 from acemq.core.ack import Ack, Verdict
@@ -99,7 +99,7 @@ class HandlerRunner:
     def start_task[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Start the task of a message in a copy of the consumer's context. Its first step runs at once."""
         assert self._context is not None
-        return start_eagerly(work, self._loop, name=self.task_name, context=self._context.copy())
+        return asyncio.Task(work, loop=self._loop, name=self.task_name, context=self._context.copy(), eager_start=True)
 
     async def run(
         self,

@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from datetime import timedelta
 from functools import partial
+from itertools import batched
 from math import ceil
 from typing import Protocol, runtime_checkable
 
@@ -137,11 +138,11 @@ class LeaseKeeper:
                 tracked.renew_at = float("inf")  # it is not due again before the answer
                 due[tracked.duration].append(tracked)
         for duration, group in due.items():
-            for start in range(0, len(group), _MAX_RENEWALS_PER_CALL):
-                self._renewing.start(self._renew(duration, group[start : start + _MAX_RENEWALS_PER_CALL]))
+            for part in batched(group, _MAX_RENEWALS_PER_CALL, strict=False):
+                self._renewing.start(self._renew(duration, part))
         self._schedule(min((tracked.renew_at for tracked in self._tracked.values()), default=float("inf")))
 
-    async def _renew(self, duration: int, group: list[_TrackedLease]) -> None:
+    async def _renew(self, duration: int, group: Sequence[_TrackedLease]) -> None:
         group = [tracked for tracked in group if id(tracked.delivery) in self._tracked]
         left = min((tracked.until for tracked in group), default=0.0) - self._clock.monotonic()
         answers: Sequence[Renewal]

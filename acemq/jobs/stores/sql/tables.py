@@ -10,7 +10,6 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 
-from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq._drivers.sql.upgrades import added_column
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.sql.rows import DELAY_VIEWS, DELAYED
@@ -147,7 +146,7 @@ class JobTables:
             _maybe("fetch_id", _name(36)),
             _maybe("lease_until", BIG),
             # A heartbeat then stays on its page and changes no index.
-            **storage_parameters(fillfactor=70, autovacuum_vacuum_scale_factor=0.02),
+            postgresql_with={"fillfactor": 70, "autovacuum_vacuum_scale_factor": 0.02},
         )
         self._index_jobs(dialect in MYSQL)
         self.done = self._table(

@@ -3,6 +3,7 @@
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property
 from itertools import islice
 from typing import Any, Literal, cast
 
@@ -45,16 +46,13 @@ class JobTransaction:
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""
-        self.given_now = self._now = now
+        self.given_now = now
         """The time of a clock that replaces the database's."""
 
-    @property
+    @cached_property
     def now(self) -> int:
         """Microseconds since 1970 when the transaction first asked."""
-        # No `cached_property`: in Python 3.11 its one lock would stop all other threads until the database answers.
-        if self._now is None:
-            self._now = self.read_time()
-        return self._now
+        return self.read_time()
 
     def read_time(self) -> int:
         """Return the current time, which may be later than `now`."""

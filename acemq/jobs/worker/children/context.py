@@ -3,7 +3,6 @@
 import threading
 from collections.abc import Iterator, Mapping
 from datetime import datetime
-from types import MappingProxyType
 from typing import Any, NoReturn, cast
 
 from acemq.errors import FatalError, JobStoppedError
@@ -33,7 +32,7 @@ class ChildRun:
     cancelled: CancelReason | None = None
     """The worker kills the process instead."""
     has_new_attempts = False
-    step_results: Mapping[str, Any] = MappingProxyType({})
+    step_results: Mapping[str, Any] = frozendict()
     extra_seconds = 0.0
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:

@@ -11,7 +11,6 @@ from contextlib import suppress
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
-from types import MappingProxyType
 from typing import Any
 
 lazy from opentelemetry.trace import Span
@@ -21,7 +20,7 @@ lazy from sqlalchemy.orm import Session
 
 from acemq._drivers.sentry import SentryScope, enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
-from acemq._util.aio import shield_from_anyio, start_eagerly
+from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
@@ -81,7 +80,7 @@ class JobRun:
     refusal: Bury | Snooze | None = None
     """The outcome of a job that cannot run."""
     is_above_version = False
-    results: Mapping[str, Any] = MappingProxyType({})
+    results: Mapping[str, Any] = frozendict()
     """Results of the jobs that it has waited for."""
     first_entries: dict[str, EncodedResult] | None = None
     """The records of the job, if the check of its version has read them."""
@@ -165,7 +164,8 @@ class JobRun:
         self.has_begun = True
         self.span = span
         self.limit = RunLimit(self._worker.clock, self.task.defaults.timeout)
-        task = start_eagerly(self._run(left_jobs), self._worker.loop, name=self.job.task, context=context)
+        work = self._run(left_jobs)
+        task = asyncio.Task(work, loop=self._worker.loop, name=self.job.task, context=context, eager_start=True)
         if not self.is_over:
             self._task = task
             if self.cancelled is None:

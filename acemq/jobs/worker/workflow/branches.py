@@ -142,7 +142,7 @@ class Branches:
 
     def add_unannounced(self, left_behind: Container[AnyTask]) -> None:
         """Under an eager task factory, anyio makes its tasks without `create_task`. Their context shows the job."""
-        if sys.version_info >= (3, 12) and self.root.task.get_loop().get_task_factory() is not None:
+        if self.root.task.get_loop().get_task_factory() is not None:
             job = self.root.task.get_context().get(CURRENT_JOB)
             for task in asyncio.all_tasks():
                 context = task.get_context()

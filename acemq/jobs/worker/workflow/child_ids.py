@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
+from itertools import batched
 from typing import NoReturn
 
 import msgspec
@@ -78,7 +79,7 @@ class ChildIds:
             self._earlier = EarlierCalls(calls, self._version, self._worker, self._journal)
         async with self._matching:
             known, new = await self._match(jobs, self._earlier)
-        parts = [new[first : first + MAX_IDS_PER_ENTRY] for first in range(0, len(new), MAX_IDS_PER_ENTRY)]
+        parts = batched(new, MAX_IDS_PER_ENTRY, strict=False)
         await self._journal.write_all({prefix + part[0].id: as_entry(part) for part in parts})
         return known
 

@@ -1,7 +1,6 @@
 """What the workflow or saga of a run has found out. The settlement needs it after the `Workflow` is gone."""
 
 from collections.abc import Mapping, Sequence
-from types import MappingProxyType
 from typing import Any
 
 from msgspec.structs import replace
@@ -28,7 +27,7 @@ class WorkflowFindings:
     """Why the suspended job cannot continue until a person acts."""
     taken_signals: set[str] | None = None
     """The entries of the signals that the job has read, if it has waits."""
-    step_results: Mapping[str, Any] = MappingProxyType({})
+    step_results: Mapping[str, Any] = frozendict()
     """The results of the steps that a saga has completed."""
     has_deadline = False
     """The time limit of its saga ends each wait."""

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
+from itertools import batched
 from operator import attrgetter
 from typing import NoReturn, TypedDict, Unpack
 
@@ -178,8 +179,7 @@ class Journal:
     async def write_all(self, entries: Entries) -> None:
         """Store entries in any order. A database takes those that come together in one transaction."""
         names = list(entries)
-        for first in range(0, len(names), MAX_CALLS_AT_ONCE):
-            part = names[first : first + MAX_CALLS_AT_ONCE]
+        for part in batched(names, MAX_CALLS_AT_ONCE, strict=False):
             await side_by_side(lambda name: self.write(name, entries[name]), part, most=MAX_CALLS_AT_ONCE)
 
     def write_later(self, name: str, entry: EncodedResult) -> None:

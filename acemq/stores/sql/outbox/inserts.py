@@ -15,6 +15,7 @@ PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`,
 """
 
 import re
+from collections.abc import Sequence
 from datetime import timedelta
 from functools import lru_cache, partial
 from itertools import pairwise
@@ -144,7 +145,7 @@ class OutboxInserts:
         gate = stable_hash("gate", self._name, key)
         return gate % GATE_SLOTS - GATE_SLOTS if self._kind == "mysql" else gate
 
-    def lock_slots(self, slots: list[int], *, is_shared: bool) -> TextClause:
+    def lock_slots(self, slots: Sequence[int], *, is_shared: bool) -> TextClause:
         """Return a statement for MySQL that locks these slots in ascending order, and returns a row for each."""
         numbers = ", ".join(f"{slot:d}" for slot in slots)
         mode = "LOCK IN SHARE MODE" if is_shared else "FOR UPDATE"

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import batched
 from typing import Any
 from weakref import WeakSet
 
@@ -163,8 +164,7 @@ class RowWriter:
         """Lock the slots of the first range exclusively, and share the others. Return False if one is missing."""
         for position, numbers in enumerate(ranges):
             slots = sorted(set(numbers))
-            for start in range(0, len(slots), MAX_SLOTS_PER_LOCK):
-                part = slots[start : start + MAX_SLOTS_PER_LOCK]
+            for part in batched(slots, MAX_SLOTS_PER_LOCK, strict=False):
                 if execute(self._statements.lock_slots(part, is_shared=position > 0), {}) != len(part):
                     return False
         return True

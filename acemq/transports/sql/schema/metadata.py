@@ -8,7 +8,6 @@ from sqlalchemy.dialects import mysql
 from acemq._drivers.sql.ddl import leave_unique_unnamed
 from acemq._drivers.sql.dialects import DIALECTS
 from acemq._drivers.sql.statements import TableNames
-from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq.errors import ConfigurationError
 
 
@@ -99,7 +98,7 @@ class _TableBuilder:
             self._column("headers", self._long),
             self._column("properties", self._long),
             self._column("body", self._bytes),
-            **storage_parameters(fillfactor=85, autovacuum_vacuum_scale_factor=0.02),
+            postgresql_with={"fillfactor": 85, "autovacuum_vacuum_scale_factor": 0.02},
         )
         c = table.c
         name = f"{self._prefix}message"

@@ -1,6 +1,5 @@
 import json
 import os
-from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 url = urlsplit(os.environ["OFFICE_URL"])
@@ -44,7 +43,6 @@ DATABASES = {
         "ATOMIC_REQUESTS": True,
     }
 }
-API = "django.tasks" if find_spec("django.tasks") else "django_tasks"
 BACKEND = "acemq.contrib.django.TaskBackend"
 TASKS = {
     "default": {

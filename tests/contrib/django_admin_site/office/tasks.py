@@ -1,12 +1,10 @@
 from datetime import date
-from importlib import import_module
 
-from django.conf import settings
+from django.tasks import task
 
 from acemq.contrib.django import get_jobs, schedule, task_options
 from acemq.jobs import current_job
 
-task = import_module(settings.API).task
 MARKUP = "<img src=x onerror=alert(1)>"
 
 

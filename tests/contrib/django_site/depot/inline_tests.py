@@ -8,6 +8,7 @@ import pytest
 from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.db import IntegrityError, close_old_connections, connection, transaction
+from django.tasks import signals, task
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone, translation
 from django.utils.timezone import now as now_of_a_field
@@ -19,7 +20,6 @@ from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import StoreError
 from acemq.jobs import Rate, current_job
 from acemq.testing import JobsHarness
-from depot.api import signals, task
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
 

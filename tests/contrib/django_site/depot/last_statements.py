@@ -2,9 +2,9 @@
 
 from django.core.management import call_command
 from django.db import connection, transaction
+from django.tasks import task
 
 from acemq.contrib.django import task_options
-from depot.api import task
 
 counts = []
 

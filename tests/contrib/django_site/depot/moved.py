@@ -8,11 +8,11 @@ from datetime import timedelta
 
 from django.db import transaction
 from django.dispatch import receiver
+from django.tasks import signals, task
 
 from acemq import Ack
 from acemq.contrib.django import task_options
 from acemq.jobs import current_job
-from depot.api import signals, task
 from depot.models import Parcel
 
 

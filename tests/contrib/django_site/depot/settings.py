@@ -27,12 +27,11 @@ DATABASES = {
         "OPTIONS": {"transaction_mode": "IMMEDIATE"} if backend == "sqlite3" else {},
     }
 }
-API = "django.tasks" if find_spec("django.tasks") else "django_tasks"
 TASKS = {
     "default": {
         "BACKEND": "acemq.contrib.django.TaskBackend",
         "QUEUES": ["default", "mail"],
         "OPTIONS": json.loads(os.environ.get("DEPOT_OPTIONS", "{}")),
     },
-    "at_once": {"BACKEND": f"{API}.backends.immediate.ImmediateBackend"},
+    "at_once": {"BACKEND": "django.tasks.backends.immediate.ImmediateBackend"},
 }

@@ -6,6 +6,7 @@ from contextlib import suppress
 from django.db import DatabaseError, connection, transaction
 from django.db.models import Q
 from django.db.models.functions import ExtractYear, Now
+from django.tasks import task
 from django.test import TestCase
 from django.test.utils import CaptureQueriesContext
 from django.utils.encoding import force_str
@@ -14,7 +15,6 @@ from psycopg.sql import SQL, Identifier
 from acemq.contrib.django import get_job, get_jobs, task_options
 from acemq.contrib.django.testing import TaskHarness
 from acemq.jobs import BlockingJobs, current_job
-from depot.api import task
 from depot.models import Parcel, labels
 from depot.steps import AT_ONCE, once, receipt, step, write
 

@@ -5,11 +5,11 @@ from collections import Counter
 from contextlib import suppress
 
 from django.db import IntegrityError, connection, transaction
+from django.tasks import task
 
 from acemq import RetryPolicy
 from acemq.contrib.django import get_jobs, task_options
 from acemq.jobs import JobSnooze, current_job
-from depot.api import task
 from depot.models import Parcel
 
 AT_ONCE = RetryPolicy.fixed(2, 0)

@@ -2,10 +2,11 @@
 
 import time
 
+from django.tasks import task
+
 from acemq import Ack
 from acemq.contrib.django import task_options
 from acemq.jobs import current_job
-from depot.api import task
 from depot.models import Parcel
 
 

@@ -5,12 +5,12 @@ from contextlib import suppress
 from datetime import timedelta
 
 from django.db import IntegrityError
+from django.tasks import task
 from django.utils import timezone
 
 from acemq import Ack, RetryPolicy
 from acemq.contrib.django import get_jobs, schedule, task_options
 from acemq.jobs import JobContext, current_job
-from depot.api import task
 from depot.models import Parcel
 
 MINUTE = timedelta(minutes=1)

@@ -7,9 +7,12 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from asgiref.sync import sync_to_async
+from django import tasks as api
 from django.conf import settings
 from django.db import connection, transaction
 from django.db.transaction import TransactionManagementError
+from django.tasks import exceptions as errors
+from django.tasks.exceptions import InvalidTask
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone
 
@@ -31,8 +34,7 @@ from acemq.jobs import BlockingJobs, Dedupe, Jobs, Until
 from acemq.jobs.jobs import tasks_of
 from acemq.testing import MessageHarness
 from depot import tasks
-from depot.api import InvalidTask, errors, signals, task
-from depot.api import tasks as api
+from depot.api import signals, task
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, dispatch, echo, fail, flaky, give, look_around, pack, pack_async
 
@@ -275,7 +277,7 @@ class Signals(WithHarness):
             ]
 
     def test_only_the_last_attempt_is_reported_as_failed_and_logged_with_its_exception(self):
-        with self.assertLogs(settings.API, "ERROR") as logs:
+        with self.assertLogs("django.tasks", "ERROR") as logs:
             self.ended(flaky.enqueue(3))
         assert [each[2:] for each in self.sent if each[0] == "finished"] == [("READY", 1), ("READY", 1), ("FAILED", 1)]
         assert [record.exc_info[0] for record in logs.records] == [Damaged]

@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from asgiref.sync import sync_to_async
 from django.db import connection, transaction
+from django.tasks import signals, task
+from django.tasks.exceptions import InvalidTask
 from django.test import TestCase, TransactionTestCase
 
 from acemq import ConfigurationError, LoopError
@@ -24,7 +26,6 @@ from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import JobRefusedError, ScheduleError
 from acemq.jobs import CancelResult, Dedupe, Place, Until
 from depot import moved
-from depot.api import InvalidTask, signals, task
 from depot.models import Parcel, labels
 from depot.tasks import count, echo, pack
 

@@ -5,7 +5,6 @@ import struct
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from decimal import Decimal
-from importlib.metadata import version
 from typing import Any, cast
 from unittest.mock import patch
 
@@ -18,8 +17,6 @@ from hypothesis import strategies as st
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.transport import BadHeader
 from acemq.transports.rabbitmq.field_table import decode, encode, read_headers
-
-HAS_PAMQP_3 = version("pamqp").startswith("3.")
 
 integers = st.integers(-(2**63), 2**63 - 1)
 texts = st.text(st.characters(codec="utf-8"), max_size=40)
@@ -40,9 +37,7 @@ values = st.recursive(
 tables = st.dictionaries(names, values, max_size=8)
 
 # What pamqp writes and reads back as it was: no bytes, and floats only of 32 bits.
-# pamqp 3 also cannot write the numbers from -128 to -1.
-plain_integers = integers.filter(lambda number: number not in range(-128, 0)) if HAS_PAMQP_3 else integers
-plain = st.none() | st.booleans() | plain_integers | texts | moments
+plain = st.none() | st.booleans() | integers | texts | moments
 plain_values = st.recursive(
     plain, lambda inner: st.lists(inner, max_size=4) | st.dictionaries(names, inner, max_size=4), max_leaves=12
 )

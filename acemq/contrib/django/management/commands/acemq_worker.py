@@ -46,8 +46,7 @@ class Command(BaseCommand):
             if (value := options[option.name]) is not None and value is not False:
                 words.append(option.opts[0] if option.is_flag else f"{option.opts[0]}={value}")
         if not options["verbosity"]:  # Django logs two lines for each task
-            for name in ("django.tasks", "django_tasks"):
-                logging.getLogger(name).setLevel(logging.WARNING)
+            logging.getLogger("django.tasks").setLevel(logging.WARNING)
         run_acemq(words)
 
 
