@@ -108,9 +108,8 @@ bench-quick: $(VENV)/bench.stamp
 bench-peers: $(VENV)/peers.stamp
 	@$(BIN)/python -m benches peers $(ARGS)
 
-# Without the variable, mkdocs-material prints a page about its future. --quiet would hide dead links from --strict.
 docs: $(VENV)/dev.stamp
-	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
+	$(BIN)/python -m docs.website
 
 # Programs, outputs, screens and tables, written into the pages that show them.
 docs-update: $(VENV)/dev.stamp

@@ -2,13 +2,16 @@
 
 import re
 from collections.abc import Iterator
-from typing import Any
 
 from docs.api import SUBJECTS, import_path
 from docs.update import DOCS
 
 SUBJECT = re.compile(r"^<!-- site: api-(\S+) -->$", re.MULTILINE)
 NAMES = " ".join(SUBJECTS.values()).split()
+
+type Nav = list[NavEntry]
+type NavEntry = str | dict[str, str | Nav]
+"""A page, or a title with its page or section."""
 
 
 def page_of(name: str) -> str:
@@ -21,12 +24,12 @@ def short_name(name: str) -> str:
     return f"{modules[-1]}.{last}" if modules[:1] == ["contrib"] and last.islower() else last
 
 
-def with_pages_of_names(nav: list[Any]) -> list[Any]:
+def with_pages_of_names(nav: Nav) -> Nav:
     """Return the navigation with a section in place of each page that lists names."""
     return [_expanded(entry) for entry in nav]
 
 
-def _expanded(entry: str | dict[str, Any]) -> Any:
+def _expanded(entry: NavEntry) -> NavEntry:
     if isinstance(entry, dict):
         return {title: with_pages_of_names(each) if isinstance(each, list) else each for title, each in entry.items()}
     text = (DOCS / entry).read_text()
