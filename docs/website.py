@@ -72,6 +72,8 @@ FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
 """A name and its module on the first page of the reference. The site links it to its signature."""
 OTHER_NAMES = re.compile(r"^\| ([^|]+) \| \[[^|]+\]\(\.\./(\S+?)(?:/index)?\.md(#\S+)?\) \|$", re.MULTILINE)
 """A row of "Other names" in the glossary: the names, the page and its section."""
+API_WARNING = re.compile(r"^(griffe|mkdocstrings\w*): ", re.MULTILINE)
+"""A warning about a signature or a docstring. Zensical prints it, but ends with 0 even in strict mode."""
 
 
 class SiteError(Exception):
@@ -170,7 +172,9 @@ def _details(name: str, *, has_own_page: bool = False) -> str:
 
 def _run_zensical(settings: Path) -> None:
     command = [sys.executable, "-m", "zensical", "build", "--strict", "--config-file", settings]
-    if subprocess.run(command, check=False).returncode:
+    done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
+    sys.stderr.write(done.stderr)
+    if done.returncode or API_WARNING.search(done.stderr):
         raise SiteError("Zensical found the problems above.")
 
 
