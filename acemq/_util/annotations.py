@@ -6,7 +6,7 @@ import sys
 import typing
 from collections.abc import Iterator, Mapping
 from types import SimpleNamespace
-from typing import Annotated, Any, ForwardRef, NewType, TypeVar, Union, cast
+from typing import Annotated, Any, ForwardRef, NewType, TypeVar, Union
 
 from acemq._util.inspection import is_union, without_alias
 
@@ -91,9 +91,9 @@ class Annotations:
         names = dict(self._locals)
         for _ in range(_MAX_STEPS):
             try:
-                if isinstance(annotation, str) or sys.version_info < (3, 14):
+                if isinstance(annotation, str):
                     return eval(text, self._globals, names)
-                return cast("Any", annotation).evaluate(globals=self._globals, locals=names)
+                return annotation.evaluate(globals=self._globals, locals=names)
             except NameError as error:
                 if error.name is None or error.name in names:
                     break

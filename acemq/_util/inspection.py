@@ -1,30 +1,17 @@
-"""Reads signatures, annotations and methods of the user's code, with the same result on every version of Python."""
+"""Reads signatures, annotations and methods of the user's code."""
 
 import functools
 import inspect
 import sys
 import typing
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Collection, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
-from typing import TYPE_CHECKING, Any
+from typing import Any, TypeIs
 
 from acemq.errors import ConfigurationError
 
-if TYPE_CHECKING:
-    from typing import TypeIs
-
-if sys.version_info >= (3, 14):
-    from annotationlib import Format, get_annotations
-
-
-_ANY_ARGUMENTS = inspect.Signature(
-    [
-        inspect.Parameter("args", inspect.Parameter.VAR_POSITIONAL),
-        inspect.Parameter("kwargs", inspect.Parameter.VAR_KEYWORD),
-    ]
-)
-
-# Annotations. Since Python 3.14 they are evaluated when they are read, and an unknown name raises `NameError` there.
+# Annotations. Python evaluates them when they are read, and by default an unknown name raises `NameError` there.
 
 
 def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
@@ -33,15 +20,7 @@ def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> in
     Its annotations are not resolved. Raises `TypeError` for a value that is not callable, and `ValueError` for a
     builtin without a signature.
     """
-    options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
-    if sys.version_info >= (3, 14):
-        options["annotation_format"] = Format.FORWARDREF
-    try:
-        return inspect.signature(call, **options)  # noqa: TID251
-    except TypeError:
-        if not callable(call):
-            raise
-        return _ANY_ARGUMENTS  # Early releases of Python 3.11 cannot read the signature of an `AsyncMock`.
+    return inspect.signature(call, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)  # noqa: TID251
 
 
 def parameter_names(function: Callable[..., Any]) -> Collection[str]:
@@ -50,11 +29,8 @@ def parameter_names(function: Callable[..., Any]) -> Collection[str]:
 
 
 def annotation_texts(kind: Any) -> Mapping[str, str]:
-    """Return the annotations of a class as text, without those that Python evaluated when it made the class."""
-    if sys.version_info >= (3, 14):
-        return get_annotations(kind, format=Format.STRING) if isinstance(kind, type) else {}
-    written = {name: getattr(each, "__forward_arg__", each) for name, each in _written(kind).items()}
-    return {name: text for name, text in written.items() if isinstance(text, str)}
+    """Return the annotations of a class as text. Other values have none."""
+    return get_annotations(kind, format=Format.STRING) if isinstance(kind, type) else {}
 
 
 def return_annotation(function: Any, *classes: type) -> Any:
@@ -70,21 +46,18 @@ def return_annotation(function: Any, *classes: type) -> Any:
 
 
 def _written(annotated: Any) -> Mapping[str, Any]:
-    if sys.version_info >= (3, 14):
-        return get_annotations(annotated, format=Format.FORWARDREF)
-    return getattr(annotated, "__annotations__", {})
+    return get_annotations(annotated, format=Format.FORWARDREF)
 
 
 def without_alias(annotation: Any) -> Any:
     """Return what the name of a `type` statement stands for. Other annotations stay as they are."""
-    if sys.version_info >= (3, 12):
-        while isinstance(annotation, typing.TypeAliasType):
-            annotation = annotation.__value__
+    while isinstance(annotation, typing.TypeAliasType):
+        annotation = annotation.__value__
     return annotation
 
 
 def is_union(annotation: Any) -> bool:
-    return typing.get_origin(annotation) in (typing.Union, UnionType)
+    return isinstance(annotation, UnionType)
 
 
 def type_name(kind: Any) -> str:
@@ -150,7 +123,7 @@ def is_function(value: object) -> bool:
 def implements[T](value: object, protocol: Callable[..., T]) -> TypeIs[T]:
     """Whether the object has all members of a `Protocol`, also through `__getattr__`, as a forwarding wrapper has them.
 
-    Since Python 3.12, `isinstance` does not call `__getattr__`. A method that is set to `None` is missing.
+    `isinstance` does not call `__getattr__`. A method that is set to `None` is missing.
     """
     for name, is_method in _members(protocol):
         member = getattr(value, name, _MISSING)
@@ -159,7 +132,7 @@ def implements[T](value: object, protocol: Callable[..., T]) -> TypeIs[T]:
     return True
 
 
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 @functools.cache

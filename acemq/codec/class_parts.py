@@ -105,5 +105,4 @@ def inner_parts(annotation: Any) -> tuple[Any, ...]:
         return () if origin is Literal else (origin, *get_args(annotation))
     if isinstance(annotation, typing.NewType):
         return (annotation.__supertype__,)
-    # Compare the name, because before Python 3.12 the class is that of typing_extensions.
-    return (annotation.__value__,) if annotation.__class__.__name__ == "TypeAliasType" else ()
+    return (annotation.__value__,) if isinstance(annotation, typing.TypeAliasType) else ()

@@ -20,7 +20,6 @@ lazy from pydantic import EncodedBytes
 lazy from pydantic.fields import FieldInfo
 lazy from pydantic_core import ArgsKwargs
 
-from acemq._util.inspection import signature_of
 from acemq.codec.class_parts import COLLECTIONS, MAX_CACHED_CLASSES, is_pydantic, is_row
 from acemq.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
@@ -167,8 +166,6 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
     if not any(is_pydantic(kind) and hasattr(kind, "__dataclass_fields__") for kind in _classes_in(into)):
         return None
     make: Any = pydantic.TypeAdapter
-    if "by_name" not in signature_of(make.validate_python).parameters:
-        return None  # pydantic has `by_name` only from 2.11 on.
     try:
         adapter = make(into)
     except pydantic.errors.PydanticSchemaGenerationError:  # it also has classes that only msgspec knows
@@ -184,8 +181,6 @@ PLAIN_CLASSES: dict[type, bool] = {str: False, int: False, float: True, bool: Fa
 """Classes that contain no attrs or pydantic class, so that msgspec needs no help. The value: whether they can contain a
 float."""
 _BUILTINS = len(PLAIN_CLASSES)
-_OMITS_EXPIRED_FIELDS = msgspec.__version__.startswith("0.21.")
-"""That version omits a field whose access raises, as it does for an expired row of SQLAlchemy without a session."""
 
 
 def with_all_fields(payload: Any) -> Any:
@@ -195,7 +190,7 @@ def with_all_fields(payload: Any) -> Any:
     """
     if not gc.is_tracked(payload):
         return payload
-    if issubclass(payload.__class__, _CONTAINERS) and "attr" not in sys.modules and not _OMITS_EXPIRED_FIELDS:
+    if issubclass(payload.__class__, _CONTAINERS) and "attr" not in sys.modules:
         return payload
     return _completed(payload) if _is_incomplete(payload) else payload
 
@@ -242,8 +237,6 @@ def _leads_to_incomplete(kind: Any) -> bool:
 
 
 def _hides_fields(kind: Any) -> bool:
-    if _OMITS_EXPIRED_FIELDS and is_row(kind) and _dataclass_fields(kind):
-        return True
     fields = {field.name for field in _attrs_of(kind)}
     return any(name.startswith("_") for name in fields) or (
         bool(fields) and not fields.issuperset(_public_attributes(kind))

@@ -1,4 +1,4 @@
-"""Annotations of the user's code, in each way in which a version of Python keeps them."""
+"""Annotations of the user's code, both deferred and as text."""
 
 import sys
 from collections.abc import Callable
@@ -24,16 +24,9 @@ if typing.TYPE_CHECKING:
     from decimal import Decimal
     from acemq import AceMQ, Message, UnitOfWork
 """
-deferred = pytest.mark.skipif(sys.version_info < (3, 14), reason="Python defers annotations since 3.14")
-type_syntax = pytest.mark.skipif(sys.version_info < (3, 12), reason="Python has this syntax since 3.12")
 
 
-@pytest.fixture(
-    params=[
-        pytest.param("from __future__ import annotations", id="text"),
-        pytest.param("", id="deferred", marks=deferred),
-    ]
-)
+@pytest.fixture(params=["from __future__ import annotations", ""], ids=["text", "deferred"])
 def load(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Load:
     """Makes a module from source code. It imports `Decimal` and the names of acemq for type checkers only."""
 
@@ -154,7 +147,6 @@ async def test_an_error_names_the_classes_of_a_union(mq: AceMQ, queue: str) -> N
         await mq.consume(queue, acemq.one_of(int, str), handle)
 
 
-@type_syntax
 async def test_a_return_annotation_may_be_an_alias_or_a_type_parameter(load: Load, jobs: Jobs, mq: AceMQ) -> None:
     shop = load("""
         from collections.abc import Awaitable
