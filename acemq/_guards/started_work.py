@@ -16,6 +16,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
+lazy from concurrent.futures import InterpreterPoolExecutor
 
 from acemq._util.aio.loop_methods import wrap_method
 
@@ -154,12 +155,19 @@ def _create_task(create: Callable[..., asyncio.Task[Any]], /, *args: Any, **opti
     return task
 
 
+def _shares_objects(executor: Executor | None) -> bool:
+    """Whether it calls functions in threads of this interpreter."""
+    if executor is None:
+        return True
+    return isinstance(executor, ThreadPoolExecutor) and not isinstance(executor, InterpreterPoolExecutor)
+
+
 def _run_in_executor(
     submit: Callable[..., asyncio.Future[Any]], executor: Executor | None, func: Callable[..., Any], *args: Any
 ) -> asyncio.Future[Any]:
     work = STARTED_WORK.get()
     # The look-up of a host has no effect, and other executors may pickle the function.
-    if work is None or func is socket.getaddrinfo or not isinstance(executor, ThreadPoolExecutor | None):
+    if work is None or func is socket.getaddrinfo or not _shares_objects(executor):
         return submit(executor, func, *args)
     call = PoolCall(work, partial(func, *args))
     try:
