@@ -10,6 +10,7 @@ from acemq._util.inspection import is_union
 MAX_CACHED_CLASSES = 1_000
 """Size of each cache. It has a limit because a program may create classes in a function."""
 COLLECTIONS = (list, tuple, set, frozenset)
+DICTS = (dict, frozendict)
 _MARKS: tuple[Any, ...] = (Annotated, Required, NotRequired)
 """Forms that only add a mark to their first parameter."""
 

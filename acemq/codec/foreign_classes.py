@@ -20,7 +20,7 @@ lazy from pydantic import EncodedBytes
 lazy from pydantic.fields import FieldInfo
 lazy from pydantic_core import ArgsKwargs
 
-from acemq.codec.class_parts import COLLECTIONS, MAX_CACHED_CLASSES, is_pydantic, is_row
+from acemq.codec.class_parts import COLLECTIONS, DICTS, MAX_CACHED_CLASSES, is_pydantic, is_row
 from acemq.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
 from acemq.codec.unset_fields import lose_unset, mark_unset, omit_unset
@@ -29,13 +29,20 @@ from acemq.core.reasons import text_of
 
 SECRET_MASK = b"**********"
 """Text that pydantic writes in place of a secret."""
-_CONTAINERS = (dict, *COLLECTIONS)
+_CONTAINERS = (*DICTS, *COLLECTIONS)
 _NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")
 """Finds infinity and NaN in MessagePack. In rare cases, other bytes match, too."""
 _WRITES_PATHS = ContextVar("acemq_writes_paths", default=False)
 
 
-_MAY_BE_EMPTY = (inspect.ListType, inspect.SetType, inspect.FrozenSetType, inspect.VarTupleType, inspect.DictType)
+_MAY_BE_EMPTY = (
+    inspect.ListType,
+    inspect.SetType,
+    inspect.FrozenSetType,
+    inspect.VarTupleType,
+    inspect.DictType,
+    inspect.FrozenDictType,
+)
 
 
 def _types_in(into: Any, *, needed: bool = False) -> Iterator[inspect.Type]:
@@ -255,7 +262,7 @@ def _public_attributes(kind: Any) -> Iterator[str]:
 
 def _completed(value: Any) -> Any:
     kind = value.__class__
-    if issubclass(kind, dict):
+    if issubclass(kind, DICTS):
         return {key: _completed(each) for key, each in value.items()}
     if issubclass(kind, COLLECTIONS):
         return [_completed(each) for each in value]
@@ -283,8 +290,8 @@ def converted(value: Any) -> Any:
     """Replace decoded objects of attrs and pydantic by objects that their own classes make, so that their rules
     apply."""
     kind = value.__class__
-    if kind is dict:
-        return {key: converted(each) for key, each in value.items()}
+    if kind in DICTS:
+        return kind({key: converted(each) for key, each in value.items()})
     if kind in COLLECTIONS:
         return value.__class__(map(converted, value))
     if fields := _attrs_of(kind):
@@ -388,7 +395,7 @@ def _unmasked(value: Any) -> Any:
 
 def _compare(value: Any, written: Any, path: str) -> None:
     kind = value.__class__
-    if issubclass(kind, dict) and issubclass(written.__class__, dict):
+    if issubclass(kind, DICTS) and issubclass(written.__class__, dict):
         for name, each, other in zip(value, value.values(), written.values(), strict=False):
             _compare(each, other, f"{path}.{name}")
     elif issubclass(kind, COLLECTIONS) and issubclass(written.__class__, list):

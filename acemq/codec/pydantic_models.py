@@ -9,6 +9,7 @@ import msgspec
 
 from acemq.codec.class_parts import (
     COLLECTIONS,
+    DICTS,
     MAX_CACHED_CLASSES,
     field_types,
     is_model,
@@ -149,8 +150,8 @@ def with_validated_rows(payload: Any) -> Any:
 
 def _visit_rows(value: Any, visit: Callable[[Any], None]) -> None:
     kind = value.__class__
-    if issubclass(kind, (dict, *COLLECTIONS)):
-        for each in value.values() if issubclass(kind, dict) else value:
+    if issubclass(kind, (*DICTS, *COLLECTIONS)):
+        for each in value.values() if issubclass(kind, DICTS) else value:
             _visit_rows(each, visit)
     elif (layout := layout_of(kind)) is not None:
         if layout.is_row:
