@@ -6,7 +6,7 @@ import sys
 import typing
 from collections.abc import Iterator, Mapping
 from types import SimpleNamespace
-from typing import Annotated, Any, ForwardRef, NewType, TypeVar, Union
+from typing import Annotated, Any, ForwardRef, NewType, TypeAliasType, TypeVar, Union
 
 from acemq._util.inspection import is_union, without_alias
 
@@ -61,7 +61,7 @@ class Annotations:
             elif origin is Annotated:
                 metadata = (*annotation.__metadata__, *metadata)
                 annotation = annotation.__origin__
-            elif without_alias(origin) is not origin:
+            elif isinstance(origin, TypeAliasType):  # Its value may name a missing class, or ignore a parameter.
                 annotation = origin
             else:
                 break

@@ -4,10 +4,10 @@ import functools
 import inspect
 import sys
 import typing
-from annotationlib import Format, get_annotations
+from annotationlib import Format, call_evaluate_function, get_annotations
 from collections.abc import Callable, Collection, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
-from typing import Any, TypeIs
+from typing import Any, TypeAliasType, TypeIs, TypeVar
 
 from acemq.errors import ConfigurationError
 
@@ -50,10 +50,48 @@ def _written(annotated: Any) -> Mapping[str, Any]:
 
 
 def without_alias(annotation: Any) -> Any:
-    """Return what the name of a `type` statement stands for. Other annotations stay as they are."""
-    while isinstance(annotation, typing.TypeAliasType):
-        annotation = annotation.__value__
+    """Return what the name of a `type` statement stands for, with its arguments. Other annotations stay as they are.
+
+    A name that the module of the alias lacks becomes a `ForwardRef`.
+    """
+    followed = set[TypeAliasType]()
+    while isinstance(alias := typing.get_origin(annotation) or annotation, TypeAliasType) and alias not in followed:
+        value = _value_of(alias)
+        if alias is annotation:
+            followed.add(alias)  # Aliases may stand for each other.
+            annotation = value
+        elif (filled := _with_arguments(value, alias.__type_params__, typing.get_args(annotation))) is None:
+            break
+        else:
+            annotation = filled
     return annotation
+
+
+def _value_of(alias: TypeAliasType) -> Any:
+    try:
+        return alias.__value__
+    except NameError:
+        return call_evaluate_function(alias.evaluate_value, Format.FORWARDREF, owner=alias)
+
+
+def _with_arguments(value: Any, parameters: tuple[Any, ...], arguments: tuple[Any, ...]) -> Any:
+    """Return the value of a generic alias with the arguments in place. `None`: they do not fit its parameters."""
+    free = (value,) if isinstance(value, TypeVar) else getattr(value, "__parameters__", ())
+    if {*free} != {*parameters}:
+        return None
+    if free != parameters:  # The value names them in another order.
+        given = dict(zip(parameters, arguments, strict=False))
+        arguments = tuple(given.get(each, each.__default__) for each in free)
+    try:
+        return arguments[0] if isinstance(value, TypeVar) else value[arguments]
+    except TypeError:  # A type checker reports this.
+        return None
+
+
+def members_of(annotation: Any) -> list[Any]:
+    """Return the members of a union, or the annotation alone. Each alias among them is followed."""
+    kind = without_alias(annotation)
+    return [member for each in typing.get_args(kind) for member in members_of(each)] if is_union(kind) else [kind]
 
 
 def is_union(annotation: Any) -> bool:

@@ -25,7 +25,7 @@ from acemq.codec.formats import (
     media_type,
 )
 from acemq.codec.pydantic_models import lacking_fields, rows_in
-from acemq.codec.reader import Payload, PayloadType, Reader, one_of
+from acemq.codec.reader import Payload, PayloadType, Reader, classes_of, one_of
 from acemq.core.marks import without_marks
 
 __all__ = [
@@ -52,6 +52,7 @@ __all__ = [
     "Reader",
     "TextCodec",
     "WrappingCodec",
+    "classes_of",
     "lacking_fields",
     "media_type",
     "one_of",

@@ -3,9 +3,9 @@
 import dataclasses
 import typing
 from collections.abc import Callable, Iterator, Mapping
-from typing import Annotated, Any, Literal, NotRequired, Required, get_args, get_origin
+from typing import Annotated, Any, Literal, NotRequired, Required, TypeAliasType, get_args, get_origin
 
-from acemq._util.inspection import is_union
+from acemq._util.inspection import is_union, without_alias
 
 MAX_CACHED_CLASSES = 1_000
 """Size of each cache. It has a limit because a program may create classes in a function."""
@@ -88,8 +88,26 @@ def parts_of(annotation: Any, *, fields_of: Callable[[Any], bool] = lambda _: Tr
             left += field_types(each).values()
 
 
+def recursive_alias_in(annotation: Any) -> TypeAliasType | None:
+    """Return an alias that contains itself without a class in between. Those within a pydantic model do not count."""
+    for part in parts_of(annotation, fields_of=lambda kind: not is_model(kind)):
+        if isinstance(part, TypeAliasType) and part in parts_of(part.__value__, fields_of=lambda _: False):
+            return part
+    return None
+
+
+def has_extra_items(kind: Any) -> bool:
+    """Whether it is a `TypedDict` that declares or inherits `extra_items=`."""
+    if not typing.is_typeddict(kind) or kind.__closed__:
+        return False
+    if kind.__extra_items__ is not typing.NoExtraItems:
+        return kind.__extra_items__ not in (typing.Never, typing.NoReturn)
+    return any(has_extra_items(get_origin(base) or base) for base in kind.__orig_bases__)
+
+
 def union_members(annotation: Any) -> list[Any]:
     """Return the members of a union, without aliases and `Annotated`. Any other annotation is its only member."""
+    annotation = without_alias(annotation)
     if is_union(annotation):
         inner = get_args(annotation)
     else:
@@ -106,4 +124,4 @@ def inner_parts(annotation: Any) -> tuple[Any, ...]:
         return () if origin is Literal else (origin, *get_args(annotation))
     if isinstance(annotation, typing.NewType):
         return (annotation.__supertype__,)
-    return (annotation.__value__,) if isinstance(annotation, typing.TypeAliasType) else ()
+    return (annotation.__value__,) if isinstance(annotation, TypeAliasType) else ()

@@ -297,8 +297,7 @@ MISTAKES: dict[str, tuple[Callable[[MessageHarness], Any], str]] = {
     "a clock that starts at text": (lambda h: MessageHarness(at="2027-01-01"), "at='2027-01-01' must be a datetime"),
     "text to advance": (lambda h: h.advance("5"), r"by='5' must be a timedelta"),
     "advance without end": (lambda h: h.advance(timedelta.max), "past the year 9999"),
-    "published by number": (lambda h: h.published(5), "payload=5 must be one class"),
-    "published by either class": (lambda h: h.published(Order | Invoice), "must be one class"),
+    "published by number": (lambda h: h.published(5), "payload=5 must be a class"),
     "handled by a class of dicts": (lambda h: h.handled(Row), "for messages that are plain dicts pass dict"),
     "an attempt as text": (lambda h: message(1, attempt="2"), "attempt='2' must be a whole number"),
 }

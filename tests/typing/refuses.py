@@ -6,6 +6,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
 from acemq import AceMQ, App, Batch, BlockingMQ, DbIdempotencyStore, DbOutboxStore, Message, Routes, Saga
 from tests.typing.accepts import Order, Priced, Shipped, bill, charge, load, maybe, note, price, refund, ship
+from tests.typing.payloads import CHANGES, Event, on_order
 
 
 async def wants_shipped(shipped: Shipped) -> None: ...
@@ -42,6 +43,13 @@ def consumers(mq: AceMQ) -> None:
     mq.consume("o", Order, note, retry_for=3)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.consume_group("o", Order, note)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
     mq.consume_group("o", Order, of_priced, size=2)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+
+
+def aliases_and_unions(mq: AceMQ) -> None:
+    mq.consume("o", Event, on_order)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.consume("o", Order | None, on_order)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.consume("o", CHANGES, on_order)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.stream("o", on_order)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
 
 def batches(mq: AceMQ) -> None:

@@ -4,7 +4,7 @@ import inspect
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any, ForwardRef, NoReturn
 
 from acemq._util.annotations import Annotations, layers_of, origin_of
 from acemq._util.checks import check_switch
@@ -58,6 +58,8 @@ def dependency_of(parameter: inspect.Parameter, annotations: Annotations) -> Dep
                     "max_concurrency= would have no effect; use a Depends without them"
                 )
             function = origin_of(kind) if marker.dependency is None else marker.dependency
+            if isinstance(function, ForwardRef):  # A deferred annotation names a function that does not exist yet.
+                function, _ = annotations.resolve(function)
             return Dependency(function, marker.use_cache, may_block=not isinstance(marker, Dependency))
     return None
 

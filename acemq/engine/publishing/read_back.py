@@ -11,7 +11,7 @@ from typing import Any, get_args, get_origin
 import msgspec
 
 from acemq._util.inspection import type_name
-from acemq.codec import MAX_CACHED_CLASSES, Codecs, PayloadType, Reader
+from acemq.codec import MAX_CACHED_CLASSES, Codecs, Reader, classes_of
 from acemq.codec.changes import TEXT_ADVICE, Change, ChangeKind, find_changes, warn_of_changes
 from acemq.codec.class_parts import field_types, is_model, is_protobuf, is_record, parts_of, union_members
 from acemq.codec.codecs import without_io
@@ -36,11 +36,8 @@ class DeclaredClasses:
 
     def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = (*_ADVICE,)) -> None:
         """`refuses`: the changes that raise `EncodeError`. The others are warned of."""
-        self.into: Any = payload
-        self.names: Mapping[str, Any] = {}
-        if isinstance(payload, PayloadType):
-            self.into = payload.into
-            self.names = payload.names or {}
+        self.into, names = classes_of(payload)
+        self.names: Mapping[str, Any] = names or {}
         self.refuses = refuses
         members = (get_origin(each) or each for each in union_members(self.into))
         self.records = frozenset((*filter(is_record, members), *filter(is_protobuf, self.names.values())))

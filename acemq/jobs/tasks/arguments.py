@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 
 from acemq._util.annotations import Annotations
-from acemq._util.inspection import signature_of
+from acemq._util.inspection import members_of, signature_of, without_alias
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import TEXT_ADVICE, find_changes, warn_of_changes
 from acemq.codec.foreign_classes import writing_paths
@@ -155,6 +155,7 @@ def is_default(value: object, default: object) -> bool:
 
 
 def _field_names(kinds: Iterable[object], seen: set[type]) -> Iterator[str]:
+    # It must not follow aliases, because stored calls have a hash of these names.
     for kind in kinds:
         yield from _field_names(typing.get_args(kind), seen)
         if isinstance(origin := typing.get_origin(kind) or kind, type) and origin not in seen:
@@ -223,11 +224,11 @@ def _annotations(
 
 
 def _is_context(parameter: inspect.Parameter) -> bool:
-    return parameter.annotation is JobContext and parameter.kind is not parameter.KEYWORD_ONLY
+    return without_alias(parameter.annotation) is JobContext and parameter.kind is not parameter.KEYWORD_ONLY
 
 
 def _check_parameter(task: str, parameter: inspect.Parameter, codecs: Codecs) -> None:
-    if JobContext in (parameter.annotation, *typing.get_args(parameter.annotation)):
+    if JobContext in (*members_of(parameter.annotation), *typing.get_args(parameter.annotation)):
         raise TaskDefinitionError(
             f"task {task!r}: the JobContext must be the first parameter, before any `*` and not optional"
         )

@@ -9,7 +9,7 @@ from enum import StrEnum
 from functools import partial
 from itertools import islice
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeForm, cast, overload
 
 from msgspec import UNSET
 lazy from sqlalchemy import Connection
@@ -320,7 +320,7 @@ class JobContext:
 
     @overload
     async def wait_for[T](
-        self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
+        self, name: str, kind: TypeForm[T], /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
     async def wait_for(
@@ -367,7 +367,7 @@ class JobContext:
 
     @overload
     def wait_for_sync[T](
-        self, name: str, kind: type[T], /, *, signal: str | None = None, timeout: Duration | None = None
+        self, name: str, kind: TypeForm[T], /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
     def wait_for_sync(

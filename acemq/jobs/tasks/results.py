@@ -12,7 +12,7 @@ from uuid import UUID
 
 import msgspec
 
-from acemq._util.inspection import is_union, return_annotation, without_alias
+from acemq._util.inspection import is_union, members_of, return_annotation, without_alias
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import are_equal, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.codec.class_parts import is_record
@@ -27,6 +27,7 @@ from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult
 _READER_CACHE_SIZE = 512
 _STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, timedelta, Decimal, bytes)}
 """Types that need no annotation, as the stored result names them. Functions such as `uuid4` have none."""
+_NO_DATA = (Awaitable, Coroutine, Ack, JobSnooze)
 
 
 class ResultCodec:
@@ -202,17 +203,16 @@ def result_type(function: Callable[..., object], *classes: type) -> Any:
     if not inspect.isroutine(target):
         target = inspect.unwrap(target.__call__)
     try:
-        annotation = return_annotation(target, *classes)
+        return _value_type(return_annotation(target, *classes))
     except Exception as error:  # an annotation is any expression
         raise HandlerTypeError(
             f"its return annotation cannot be resolved: {error}; import what it names at run time"
         ) from error
-    return _value_type(annotation)
 
 
 def _value_type(annotation: Any) -> Any:
     """Return the type of the value after `await`. An `Ack` is an outcome, and never kept."""
-    annotation = without_alias(annotation)
+    annotation = _followed(annotation)
     origin = typing.get_origin(annotation)
     parts = typing.get_args(annotation)
     if origin in (Awaitable, Coroutine) and parts:
@@ -221,6 +221,14 @@ def _value_type(annotation: Any) -> Any:
         values = [_value_type(each) for each in parts if each not in (Ack, JobSnooze)]
         return reduce(lambda one, other: one | other, values) if values else annotation
     return Any if isinstance(annotation, typing.TypeVar) else annotation
+
+
+def _followed(annotation: Any) -> Any:
+    """Follow an alias. One such as `Page[int]` stays if it stands for data alone, as stored results name it so."""
+    while isinstance(annotation, typing.TypeAliasType):
+        annotation = annotation.__value__
+    outer = (typing.get_origin(each) or each for each in members_of(annotation))
+    return without_alias(annotation) if any(each in _NO_DATA for each in outer) else annotation
 
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)

@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import msgspec
 
-from acemq.codec import Payload, PayloadType
+from acemq.codec import Payload, classes_of
 from acemq.codec.defaults import Candidate, candidates_of
 from acemq.codec.unset_fields import marked_fields
 from acemq.core.marks import MARK, MARKED
@@ -82,7 +82,7 @@ def _spelling(value: bytes) -> bytes:
 
 def new_unknown_fields(original: object, edited: object, payload: Payload[Any]) -> list[str]:
     """Return the paths of the fields that the edit has added, and that the class would drop, as `$.items[].quantiy`."""
-    candidates = candidates_of(payload.into if isinstance(payload, PayloadType) else payload)
+    candidates = candidates_of(classes_of(payload)[0])
     before = set(_unknown_fields(original, candidates, "$"))
     return [path for path in dict.fromkeys(_unknown_fields(edited, candidates, "$")) if path not in before]
 

@@ -3,13 +3,13 @@
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from threading import Lock
-from typing import Any, is_typeddict
+from typing import Any, TypeForm, is_typeddict
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq._util.builders import builder
-from acemq._util.inspection import check_plain_function
+from acemq._util.inspection import check_plain_function, without_alias
 from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
 
@@ -90,21 +90,26 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
         check_plain_function("naming", self.naming, "returns the type of a class")
 
     def command(
-        self, payload: type[Any], *, queue: str | None = None, type: str | None = None, aliases: Collection[str] = ()
+        self,
+        payload: TypeForm[Any],
+        *,
+        queue: str | None = None,
+        type: str | None = None,
+        aliases: Collection[str] = (),
     ) -> Routes:
         """Route a class to one queue, for `send`.
 
         `type` is the name of the class in messages, `aliases` are further names that are read as this class. Default of
         `queue`: the type with hyphens, `book-courier`.
         """
-        check_class(payload)
-        name = _check_type(self.naming(payload) if type is None else type)
+        kind = check_class(payload)
+        name = _check_type(self.naming(kind) if type is None else type)
         target = name.replace(".", "-") if queue is None else queue
-        return self._with(CommandRoute(payload, name, _check_aliases(aliases), check_name("queue", target)))
+        return self._with(CommandRoute(kind, name, _check_aliases(aliases), check_name("queue", target)))
 
     def event(
         self,
-        payload: type[Any],
+        payload: TypeForm[Any],
         *,
         exchange: str | None = None,
         routing_key: str | None = None,
@@ -116,11 +121,11 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
         `type` and `aliases` work as in `command`. Queues are bound on the aliases too, for publishers that still use
         them. Default of `routing_key`: the type.
         """
-        check_class(payload)
-        name = _check_type(self.naming(payload) if type is None else type)
+        kind = check_class(payload)
+        name = _check_type(self.naming(kind) if type is None else type)
         target = check_name("exchange", self.exchange if exchange is None else exchange)
         key = name if routing_key is None else _check_type(routing_key, "routing key")
-        return self._with(EventRoute(payload, name, _check_aliases(aliases), target, key))
+        return self._with(EventRoute(kind, name, _check_aliases(aliases), target, key))
 
     @property
     def commands(self) -> tuple[CommandRoute, ...]:
@@ -152,9 +157,12 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
         return f"<Routes of {len(self.commands)} commands and {len(self.events)} events>"
 
 
-def check_class(payload: object) -> None:
-    if not isinstance(payload, type) or is_typeddict(payload):  # The objects of a `TypedDict` are plain dicts.
+def check_class(payload: object) -> type[Any]:
+    """Return the class, also for an alias of it."""
+    kind = without_alias(payload)
+    if not isinstance(kind, type) or is_typeddict(kind):  # The objects of a `TypedDict` are plain dicts.
         raise ConfigurationError(f"{payload!r} must be a class with objects of its own, such as a dataclass")
+    return kind
 
 
 def _check_type(name: str, what: str = "type") -> str:

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Any, get_args, get_origin
 
+from acemq._util.inspection import without_alias
 from acemq.errors import FatalError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.child_records import pack_handles, unpack_handles, with_handles
@@ -47,5 +48,6 @@ def _hides_handle(value: Any) -> bool:
 
 
 def _is_for_handles(kind: object, classes: tuple[type, ...]) -> bool:
-    items = get_args(kind) if get_origin(kind) is list else (kind,)
+    kind = without_alias(kind)
+    items = map(without_alias, get_args(kind) if get_origin(kind) is list else (kind,))
     return any((get_origin(each) or each) in classes for each in items)
