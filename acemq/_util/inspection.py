@@ -11,6 +11,10 @@ from typing import Any, TypeAliasType, TypeIs, TypeVar
 
 from acemq.errors import ConfigurationError
 
+_MISSING = sentinel("_MISSING")
+_MAX_ALIASES = 50
+"""Longest chain of aliases. The limit ends a cycle of them."""
+
 # Annotations. Python evaluates them when they are read, and by default an unknown name raises `NameError` there.
 
 
@@ -54,16 +58,16 @@ def without_alias(annotation: Any) -> Any:
 
     A name that the module of the alias lacks becomes a `ForwardRef`.
     """
-    followed = set[TypeAliasType]()
-    while isinstance(alias := typing.get_origin(annotation) or annotation, TypeAliasType) and alias not in followed:
-        value = _value_of(alias)
-        if alias is annotation:
-            followed.add(alias)  # Aliases may stand for each other.
-            annotation = value
-        elif (filled := _with_arguments(value, alias.__type_params__, typing.get_args(annotation))) is None:
+    for _ in range(_MAX_ALIASES):
+        alias = typing.get_origin(annotation) or annotation
+        if not isinstance(alias, TypeAliasType):
             break
-        else:
-            annotation = filled
+        value = _value_of(alias)
+        if alias is not annotation:
+            value = _with_arguments(value, alias.__type_params__, typing.get_args(annotation))
+        if value is _MISSING:
+            break
+        annotation = value
     return annotation
 
 
@@ -75,17 +79,17 @@ def _value_of(alias: TypeAliasType) -> Any:
 
 
 def _with_arguments(value: Any, parameters: tuple[Any, ...], arguments: tuple[Any, ...]) -> Any:
-    """Return the value of a generic alias with the arguments in place. `None`: they do not fit its parameters."""
+    """Return the value of a generic alias with the arguments in place. `_MISSING`: they do not fit."""
     free = (value,) if isinstance(value, TypeVar) else getattr(value, "__parameters__", ())
     if {*free} != {*parameters}:
-        return None
+        return _MISSING
     if free != parameters:  # The value names them in another order.
         given = dict(zip(parameters, arguments, strict=False))
         arguments = tuple(given.get(each, each.__default__) for each in free)
     try:
         return arguments[0] if isinstance(value, TypeVar) else value[arguments]
     except TypeError:  # A type checker reports this.
-        return None
+        return _MISSING
 
 
 def members_of(annotation: Any) -> list[Any]:
@@ -168,9 +172,6 @@ def implements[T](value: object, protocol: Callable[..., T]) -> TypeIs[T]:
         if member is _MISSING or (is_method and member is None):
             return False
     return True
-
-
-_MISSING = sentinel("_MISSING")
 
 
 @functools.cache

@@ -3,6 +3,7 @@
 import dataclasses
 import typing
 from collections.abc import Callable, Iterator, Mapping
+from functools import lru_cache
 from typing import Annotated, Any, Literal, NotRequired, Required, TypeAliasType, get_args, get_origin
 
 from acemq._util.inspection import is_union, without_alias
@@ -96,13 +97,26 @@ def recursive_alias_in(annotation: Any) -> TypeAliasType | None:
     return None
 
 
-def has_extra_items(kind: Any) -> bool:
+def extra_items_in(annotation: Any) -> type | None:
+    """Return a `TypedDict` with `extra_items=` that msgspec would read. It drops those items."""
+    try:
+        return _extra_items_in(annotation)
+    except TypeError:  # Some types are not hashable, such as `Annotated[int, ["x"]]`.
+        return _extra_items_in.__wrapped__(annotation)
+
+
+@lru_cache(MAX_CACHED_CLASSES)
+def _extra_items_in(annotation: Any) -> type | None:
+    return next(filter(_has_extra_items, parts_of(annotation, fields_of=lambda kind: not is_pydantic(kind))), None)
+
+
+def _has_extra_items(kind: Any) -> bool:
     """Whether it is a `TypedDict` that declares or inherits `extra_items=`."""
     if not typing.is_typeddict(kind) or kind.__closed__:
         return False
     if kind.__extra_items__ is not typing.NoExtraItems:
         return kind.__extra_items__ not in (typing.Never, typing.NoReturn)
-    return any(has_extra_items(get_origin(base) or base) for base in kind.__orig_bases__)
+    return any(_has_extra_items(get_origin(base) or base) for base in kind.__orig_bases__)
 
 
 def union_members(annotation: Any) -> list[Any]:

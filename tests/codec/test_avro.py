@@ -359,6 +359,14 @@ def test_a_block_with_its_size_and_the_largest_numbers_are_read():
     assert fixed(array("long")).decode(body, list[int]) == [2**63 - 1, -(2**63), 1]
 
 
+async def test_a_deep_body_of_another_schema_is_read_and_the_recursion_limit_stays():
+    limit = sys.getrecursionlimit()
+    chain = await changed(CHAIN, CHAIN | {"doc": "The next version."}, b"\2" * 199 + b"\0")
+    for _ in range(200):
+        chain = chain["next"]
+    assert (chain, sys.getrecursionlimit()) == (None, limit)
+
+
 def test_what_is_too_deep_to_be_read_is_not_written():
     codec, chain = fixed(CHAIN), None
     for _ in range(200):

@@ -31,9 +31,9 @@ async def connection(mq: AceMQ) -> None:
     mq.respond("q", Event, on_event)
     mq.subscribe("events", "#", Event, on_event, group="g")
     mq.bus(Routes().command(Placed).event(Placed)).handle(Placed, on_order)
-    assert_type(await mq.request("q", 1, reply=Event), Order | Priced)
-    assert_type(await mq.request("q", 1, reply=Order | None), Order | None)
-    assert_type(await mq.request("q", 1, reply=one_of(Orders, None)), list[Order] | None)
+    assert_type(await mq.request("", "q", 1, reply=Event), Order | Priced)
+    assert_type(await mq.request("", "q", 1, reply=Order | None), Order | None)
+    assert_type(await mq.request("", "q", 1, reply=one_of(Orders, None)), list[Order] | None)
     assert_type(mq.pipeline("p", Event).elsewhere("there", Orders), Pipeline[Order | Priced, list[Order]])
     if pulled := await mq.pull("q", Orders):
         assert_type(pulled.payload, list[Order])
@@ -45,7 +45,7 @@ async def connection(mq: AceMQ) -> None:
 
 
 def blocking(mq: BlockingMQ) -> None:
-    assert_type(mq.request("q", 1, reply=Event), Order | Priced)
+    assert_type(mq.request("", "q", 1, reply=Event), Order | Priced)
     mq.pull("q", Order | None)
 
 
@@ -71,4 +71,4 @@ async def signal(job: JobContext) -> None:
 
 
 async def passed_on[T](mq: AceMQ, kind: type[T], payload: Payload[T]) -> tuple[T, T]:
-    return await mq.request("q", 1, reply=kind), await mq.request("q", 1, reply=payload)
+    return await mq.request("", "q", 1, reply=kind), await mq.request("", "q", 1, reply=payload)

@@ -162,3 +162,73 @@ async def test_a_return_annotation_may_be_an_alias_or_a_type_parameter(load: Loa
     bill = jobs.task(name="bill", keep_result=timedelta(hours=1))(shop.bill)
     async with jobs, jobs.work("default"):
         assert await (await bill.enqueue(7)).result() == (7, 7)
+
+
+@pytest.mark.parametrize(
+    "takes", ["Price", "Inject[Rates]", 'Inject["Rates"]', "Marked[Decimal]", "Swapped[int, Rates]"]
+)
+async def test_an_alias_may_mark_a_dependency(load: Load, mq: AceMQ, queue: str, takes: str) -> None:
+    shop = load(f"""
+        from typing import Annotated
+        from acemq import Depends
+        seen = []
+        class Rates: ...
+        type Price = Annotated[Decimal, Depends(Rates)]
+        type Inject[T] = Annotated[T, Depends()]
+        type Marked[T] = Annotated[T, Depends(Rates)]
+        class Pair[A, B](Rates): ...
+        type Swapped[A, B] = Annotated[Pair[B, A], Depends()]
+        async def handle(order: int, rates: {takes}) -> None: seen.append(isinstance(rates, Rates))
+    """)
+    async with mq.consume(queue, int, shop.handle):
+        await mq.send(queue, 7)
+        await until(lambda: shop.seen == [True])
+
+
+@pytest.mark.parametrize("takes", ["typing.Annotated[int, Depends(later)]", "Later"])
+async def test_a_dependency_that_is_defined_later_is_refused_with_the_remedy(
+    load: Load, mq: AceMQ, queue: str, takes: str
+) -> None:
+    shop = load(f"""
+        from acemq import Depends
+        type Later = typing.Annotated[int, Depends(later)]
+        async def handle(order: int, rate: {takes}) -> None: ...
+    """)
+    with pytest.raises(HandlerTypeError, match=r"names 'later', which its module lacks .* define or import it above"):
+        mq.consume(queue, int, shop.handle)
+
+
+async def test_an_alias_of_a_class_that_is_not_imported_is_refused_with_the_remedy(
+    load: Load, mq: AceMQ, jobs: Jobs, queue: str
+) -> None:
+    shop = load("""
+        type Prices = list[Decimal]
+        async def takes(prices: Prices) -> None: ...
+        async def gives() -> Prices: ...
+    """)
+    with pytest.raises(HandlerTypeError, match=r"Prices names .*'Decimal'.* outside of `if TYPE_CHECKING`"):
+        await mq.pull(queue, shop.Prices)
+    for function in (shop.takes, shop.gives):
+        with pytest.raises(TaskDefinitionError, match=r"'Decimal' is not defined; import"):
+            jobs.task(name="bill", keep_result=timedelta(hours=1))(function)
+
+
+async def test_the_annotations_of_a_task_may_be_aliases(load: Load, jobs: Jobs) -> None:
+    shop = load("""
+        from collections.abc import Awaitable
+        from acemq import Ack
+        from acemq.jobs import JobContext
+        type Context = JobContext
+        type Pair[T] = tuple[T, T]
+        type Outcome[T] = T | Ack
+        type Later[T] = Awaitable[T]
+        async def swapped(pair): return pair[::-1]
+        def swap(pair: Pair[int]) -> Later[Pair[int]]: return swapped(pair)
+        async def bill(job: Context, pair: Pair[int]) -> Outcome[Pair[int]]: return await job.step("swap", swap, pair)
+        async def late(order: int, job: Context | None) -> None: ...
+    """)
+    with pytest.raises(TaskDefinitionError, match="the JobContext must be the first parameter"):
+        jobs.task(name="late")(shop.late)
+    bill = jobs.task(name="bill", keep_result=timedelta(hours=1))(shop.bill)
+    async with jobs, jobs.work("default"):
+        assert await (await bill.enqueue((1, 2))).result() == (2, 1)

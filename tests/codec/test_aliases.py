@@ -1,0 +1,251 @@
+"""A `type` alias means what its value means, wherever a payload class is expected."""
+
+from collections.abc import Awaitable
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, Never, TypedDict
+from uuid import uuid4
+
+import msgspec
+import pydantic
+import pytest
+
+from acemq import (
+    AceMQ,
+    Ack,
+    App,
+    Codecs,
+    HandlerTypeError,
+    JobFailedError,
+    MemoryJobStore,
+    PipelineTypeError,
+    Routes,
+    UnreadableResultError,
+    one_of,
+)
+from acemq.app import program_of
+from acemq.app.asyncapi import describe
+from acemq.codec import Reader
+from acemq.jobs import JobContext, JobHandle, Jobs
+from acemq.jobs.tasks.arguments import Arguments
+from acemq.jobs.tasks.results import ResultCodec, result_type
+from acemq.jobs.values import EncodedResult
+from acemq.testing import MessageHarness
+from tests.codec.avro_schemas import fixed, logical, record
+from tests.waiting import until
+
+HOUR = timedelta(hours=1)
+
+
+class Placed(msgspec.Struct, tag=True):
+    id: int
+
+
+class Cancelled(msgspec.Struct, tag=True):
+    reason: str
+
+
+type Order = Placed
+type Event = Placed | Cancelled
+type Image = bytes
+type Maybe[T] = T | None
+type Many[T] = list[T]
+type Json = dict[str, Json] | list[Json] | str | int | None
+type Tree[T] = list[Tree[T]] | T
+
+
+def read(into: Any, body: bytes) -> Any:
+    return Reader(Codecs.default(), into).read(body, None)
+
+
+async def test_an_alias_of_bytes_gets_the_body(mq: AceMQ, queue: str) -> None:
+    seen = []
+
+    async def handle(image: Image) -> None:
+        seen.append(image)
+
+    async with mq.consume(queue, Image, handle):
+        await mq.send(queue, b"\xff\0")
+        await until(lambda: seen == [b"\xff\0"])
+
+
+def test_asyncapi_describes_an_alias_of_bytes_as_the_body() -> None:
+    app = App("memory://")
+
+    @app.consume("images", Image)
+    async def handle(image: Image) -> None: ...
+
+    assert "'format': 'binary'" in str(describe(program_of(app), title="a", version="1"))
+
+
+async def test_a_handler_is_compared_with_the_members_of_an_alias(mq: AceMQ, queue: str) -> None:
+    async def handle(order: Order) -> None: ...
+    async def handle_all(orders: Many[Order]) -> None: ...
+
+    with pytest.raises(HandlerTypeError, match="takes Placed, but the payload class is Event"):
+        mq.consume(queue, Event, handle)
+    with pytest.raises(HandlerTypeError, match="takes Placed, but the payload class is Event"):
+        mq.consume_batches(queue, Event, handle_all)
+
+
+async def test_the_sender_names_the_type_of_a_class_behind_an_alias(mq: AceMQ, queue: str) -> None:
+    changes = one_of(Order, Cancelled, names={"placed": Order, "cancelled": Cancelled})
+    await mq.publisher("", queue, changes).publish(Placed(7))
+    pulled = await mq.pull(queue, changes, wait=timedelta(seconds=5))
+    assert pulled is not None
+    assert pulled.payload == Placed(7)
+
+
+async def test_the_steps_of_a_pipeline_are_compared_through_aliases(mq: AceMQ) -> None:
+    type Outcome[T] = T | Ack
+    type Later[T] = Awaitable[T]
+
+    def place(id: int) -> Later[Outcome[Order]]: ...
+    async def ship(order: Order) -> None: ...
+    async def refund(cancelled: Maybe[Cancelled]) -> None: ...
+
+    placed = mq.pipeline("orders", int).step("place", place)
+    assert placed.step("ship", ship).steps[1].takes is Placed
+    with pytest.raises(PipelineTypeError):
+        placed.step("refund", refund)
+    with pytest.raises(PipelineTypeError, match="called once with the whole value"):
+        mq.pipeline("orders", Many[Order]).step("ship", ship)
+
+
+async def test_a_bus_and_the_harness_take_aliases() -> None:
+    async def handle(order: Order) -> None: ...
+
+    async with MessageHarness() as harness:
+        bus = harness.mq.bus(Routes().command(Order).command(Cancelled)).handle(Order, handle)
+        async with bus.start():
+            await bus.send(Placed(7))
+            await until(lambda: harness.handled(Order))
+        assert [(sent.routing_key, sent.payload) for sent in harness.published(Event)] == [("placed", Placed(7))]
+        assert harness.published(Maybe[Cancelled]) == []
+
+
+def test_avro_follows_a_generic_alias() -> None:
+    @dataclass
+    class Batch:
+        ids: Many[str]
+
+    codec = fixed(record(ids={"type": "array", "items": logical("string", "uuid")}))
+    id = uuid4()
+    assert codec.decode(codec.encode({"ids": [id]}), Batch) == Batch([str(id)])
+
+
+async def test_a_step_may_give_an_alias_of_handles_and_a_wait_may_take_an_alias() -> None:
+    type Handle = JobHandle[None]
+    jobs = Jobs(MemoryJobStore())
+
+    @jobs.task("child")
+    async def child() -> None: ...
+
+    async def start() -> Many[Handle]:
+        return [await child.enqueue()]
+
+    @jobs.task("parent", keep_result=HOUR)
+    async def parent(job: JobContext) -> Event:
+        await job.step("start", start)
+        return await job.wait_for("change", Event)
+
+    async with jobs, jobs.work("default"):
+        handle = await parent.enqueue()
+        await jobs.signal(handle.id, "change", Placed(7))
+        assert await handle.result(timeout=10) == Placed(7)
+
+
+# Stored data
+
+
+def test_a_stored_result_names_a_generic_alias_as_it_is_written() -> None:
+    def bill() -> Many[int]: ...
+
+    body = msgspec.json.encode({"result": [1], "unfit": [repr(Many[int]), "it is a set"]}).decode()
+    with pytest.raises(UnreadableResultError, match="it is a set"):
+        ResultCodec(result_type(bill), Codecs.default()).decode(EncodedResult(body, "application/json"), "the result")
+
+
+def test_the_field_names_of_a_stored_call_do_not_follow_aliases() -> None:
+    def bill(order: Order, others: Many[Cancelled]) -> None: ...
+
+    assert Arguments("bill", bill, Codecs.default()).field_names == ["order", "others", "reason"]
+
+
+# Types that msgspec cannot read
+
+
+@dataclass
+class Webhook:
+    body: Json
+
+
+@pydantic.dataclasses.dataclass
+class CheckedWebhook:
+    body: Json
+
+
+type Children = list[Node]
+
+
+@dataclass
+class Node:
+    children: Children
+
+
+@pytest.mark.parametrize(
+    ("into", "alias"), [(Webhook, "Json"), (CheckedWebhook, "Json"), (Json, "Json"), (Tree[int], "Tree")]
+)
+def test_an_alias_that_contains_itself_is_refused_by_its_name(into: Any, alias: str) -> None:
+    with pytest.raises(HandlerTypeError, match=f"the alias {alias} contains itself; use Any"):
+        read(into, b"{}")
+
+
+def test_a_class_may_contain_itself_and_a_model_may_have_such_an_alias() -> None:
+    class Hook(pydantic.BaseModel):
+        body: Json
+
+    assert read(Children, b'[{"children": [{"children": []}]}]') == [Node([Node([])])]
+    assert read(list[Hook], b'[{"body": [[1]]}]') == [Hook(body=[[1]])]
+
+
+async def test_a_step_with_such_an_alias_fails_before_it_runs() -> None:
+    jobs = Jobs(MemoryJobStore())
+    calls = []
+
+    async def fetch() -> Json:
+        calls.append(1)
+
+    @jobs.task("sync", keep_result=HOUR)
+    async def sync(job: JobContext) -> None:
+        await job.step("fetch", fetch)
+
+    async with jobs, jobs.work("default"):
+        with pytest.raises(JobFailedError, match="the alias Json contains itself"):
+            await (await sync.enqueue()).result(timeout=10)
+    assert calls == []
+
+
+class Reading(TypedDict, extra_items=int):
+    sensor: str
+
+
+class DatedReading(Reading):
+    day: int
+
+
+@pytest.mark.parametrize("into", [Reading, DatedReading, Many[Reading]])
+def test_the_extra_items_of_a_typed_dict_are_refused(into: Any) -> None:
+    with pytest.raises(HandlerTypeError, match=r"the extra_items of \w*Reading would be dropped; declare each key"):
+        read(into, b"{}")
+
+
+def test_a_typed_dict_may_be_closed_and_a_model_keeps_its_extra_items() -> None:
+    class Closed(TypedDict, extra_items=Never):
+        sensor: str
+
+    class Report(pydantic.BaseModel):
+        reading: Reading
+
+    assert read(Closed, b'{"sensor": "a"}') == {"sensor": "a"}
+    assert read(Report, b'{"reading": {"sensor": "a", "celsius": 21}}').reading == {"sensor": "a", "celsius": 21}
