@@ -3,7 +3,7 @@
 from collections.abc import Awaitable
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, Never, TypedDict
+from typing import Any, Literal, Never, TypedDict
 from uuid import uuid4
 
 import msgspec
@@ -17,6 +17,7 @@ from acemq import (
     Codecs,
     HandlerTypeError,
     JobFailedError,
+    JsonCodec,
     MemoryJobStore,
     PipelineTypeError,
     Routes,
@@ -153,6 +154,25 @@ async def test_a_step_may_give_an_alias_of_handles_and_a_wait_may_take_an_alias(
         handle = await parent.enqueue()
         await jobs.signal(handle.id, "change", Placed(7))
         assert await handle.result(timeout=10) == Placed(7)
+
+
+type PaidTag = Literal["Paid"]
+type RefundedTag = Literal["Refunded"]
+
+
+class Paid(pydantic.BaseModel):
+    type: PaidTag = "Paid"
+
+
+class Refunded(pydantic.BaseModel):
+    type: RefundedTag = "Refunded"
+
+
+def test_an_alias_of_a_literal_is_a_tag() -> None:
+    assert read(Paid | Refunded, JsonCodec().encode(Refunded())) == Refunded()
+    assert read(Paid | Refunded, JsonCodec(exclude_unset=True).encode(Refunded())) == Refunded()
+    codec = fixed([record(name, type="string") for name in ("Paid", "Refunded")])
+    assert codec.decode(b"\0\x10Refunded", Paid | Refunded) == Refunded()
 
 
 # Stored data

@@ -38,7 +38,7 @@ async def connection(mq: AceMQ) -> None:
     if pulled := await mq.pull("q", Orders):
         assert_type(pulled.payload, list[Order])
     mq.publisher("events", "key", Event)
-    mq.messages("q", Event)
+    mq.receive("q", Event)
     mq.ordered("q", Event)
     mq.stream("q", Order | Priced)
     assert_type(Saga("s", Event), Saga[Order | Priced])
