@@ -11,6 +11,12 @@ from typing import Any, TypeAliasType, TypeIs, TypeVar
 
 from acemq.errors import ConfigurationError
 
+_ANY_ARGUMENTS = inspect.Signature(
+    [
+        inspect.Parameter("args", inspect.Parameter.VAR_POSITIONAL),
+        inspect.Parameter("kwargs", inspect.Parameter.VAR_KEYWORD),
+    ]
+)
 _MISSING = sentinel("_MISSING")
 _MAX_ALIASES = 50
 """Longest chain of aliases. The limit ends a cycle of them."""
@@ -24,7 +30,12 @@ def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> in
     Its annotations are not resolved. Raises `TypeError` for a value that is not callable, and `ValueError` for a
     builtin without a signature.
     """
-    return inspect.signature(call, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)  # noqa: TID251
+    try:
+        return inspect.signature(call, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)  # noqa: TID251
+    except TypeError:
+        if not callable(call):
+            raise
+        return _ANY_ARGUMENTS  # A proxy may answer each attribute, also `__signature__`.
 
 
 def parameter_names(function: Callable[..., Any]) -> Collection[str]:

@@ -291,7 +291,7 @@ def converted(value: Any) -> Any:
     apply."""
     kind = value.__class__
     if kind in DICTS:
-        return kind({key: converted(each) for key, each in value.items()})
+        return value.__class__({key: converted(each) for key, each in value.items()})
     if kind in COLLECTIONS:
         return value.__class__(map(converted, value))
     if fields := _attrs_of(kind):

@@ -232,3 +232,17 @@ async def test_the_annotations_of_a_task_may_be_aliases(load: Load, jobs: Jobs) 
     bill = jobs.task(name="bill", keep_result=timedelta(hours=1))(shop.bill)
     async with jobs, jobs.work("default"):
         assert await (await bill.enqueue((1, 2))).result() == (2, 1)
+
+
+async def test_a_handler_may_be_a_proxy_without_a_signature(mq: AceMQ, queue: str) -> None:
+    seen = []
+
+    class Proxy:
+        __signature__ = object()
+
+        async def __call__(self, message):
+            seen.append(message.payload)
+
+    async with mq.consume(queue, int, Proxy()):
+        await mq.send(queue, 7)
+        await until(lambda: seen == [7])
