@@ -3,7 +3,6 @@
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cached_property
 from itertools import islice
 from typing import Any, Literal, cast
 
@@ -46,13 +45,15 @@ class JobTransaction:
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""
-        self.given_now = now
+        self.given_now = self._now = now
         """The time of a clock that replaces the database's."""
 
-    @cached_property
+    @property
     def now(self) -> int:
         """Microseconds since 1970 when the transaction first asked."""
-        return self.read_time()
+        if self._now is None:
+            self._now = self.read_time()
+        return self._now
 
     def read_time(self) -> int:
         """Return the current time, which may be later than `now`."""
