@@ -5,7 +5,6 @@ import errno
 import secrets
 import socket
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 lazy from starlette.types import ASGIApp
 
@@ -23,8 +22,7 @@ try:
 except ModuleNotFoundError as error:
     raise MissingExtraError("The command acemq deck", "deck") from error
 
-if TYPE_CHECKING:
-    from acemq.deck.access import Role
+lazy from acemq.deck.access import Role
 
 STOP_SECONDS = 25
 """Longest wait for open requests at a stop. A bulk act works for 20 s, and then writes its audit record."""

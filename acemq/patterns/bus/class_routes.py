@@ -1,5 +1,6 @@
 """Routes: one table from payload classes to queues, exchanges, routing keys and message types."""
 
+import builtins
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 from threading import Lock
@@ -22,7 +23,7 @@ def dotted(payload: type[Any]) -> str:
 
 
 class ClassRoute(msgspec.Struct, frozen=True):
-    payload: type[Any]
+    payload: builtins.type[Any]
     type: str
     aliases: tuple[str, ...]
 
