@@ -11,8 +11,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.services import free_ports
-from tests.services.server import install
+from tests.services import CannotBeHad, free_ports
 
 
 def is_listening(pooled: str) -> bool:
@@ -24,7 +23,7 @@ def is_listening(pooled: str) -> bool:
 def pooler_of(postgres_url: str) -> Iterator[str]:
     program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
     if not Path(program).exists():
-        install("pgbouncer")
+        raise CannotBeHad("no pgbouncer on this machine", packages=["pgbouncer"])
     server, (port,) = urlsplit(postgres_url), free_ports(1)
     settings = f"""[databases]
 * = host={server.hostname} port={server.port} user={server.username}

@@ -15,7 +15,7 @@ from tests.services.kafka import Kafka, KafkaCluster
 from tests.services.prometheus import Prometheus, promtool
 from tests.services.rabbitmq import RIPE, LocalRabbitMQ, RabbitMQ, RabbitMQCluster, Setting
 from tests.services.redis import RedisCluster, RedisSentinels, RedisServer
-from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, install, nearest, require_programs
+from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, nearest, require_programs
 
 __all__ = [
     "RIPE",
@@ -37,7 +37,6 @@ __all__ = [
     "Server",
     "Setting",
     "free_ports",
-    "install",
     "nearest",
     "promtool",
     "require_programs",

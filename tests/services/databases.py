@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from tests.services.docker import DockerServer
-from tests.services.server import LOOPBACK, CannotBeHad, Identity, LocalServer, Server, free_ports, install, nearest
+from tests.services.server import LOOPBACK, CannotBeHad, Identity, LocalServer, Server, free_ports, nearest
 
 
 class Database(Server):
@@ -65,11 +65,7 @@ class PostgreSQL(Database):
         if os.environ.get("ACEMQ_POSTGRES_BIN"):
             return LocalPostgreSQL(settings)
 
-        def installed() -> PostgreSQL:
-            install("postgresql")
-            return LocalPostgreSQL(settings)
-
-        return nearest("PostgreSQL", lambda: LocalPostgreSQL(settings), lambda: DockerPostgreSQL(settings), installed)
+        return nearest("PostgreSQL", lambda: LocalPostgreSQL(settings), lambda: DockerPostgreSQL(settings))
 
     def create_database(self, name: str) -> str:
         self.execute(f"CREATE DATABASE {self._quoted(name)}")
@@ -98,11 +94,7 @@ class MariaDB(Database):
         if cls.scheme == "mysql":
             return LocalMySQL(settings)
 
-        def installed() -> MariaDB:
-            install("mariadb-server")
-            return LocalMariaDB(settings)
-
-        return nearest("MariaDB", lambda: LocalMariaDB(settings), lambda: DockerMariaDB(settings), installed)
+        return nearest("MariaDB", lambda: LocalMariaDB(settings), lambda: DockerMariaDB(settings))
 
     def create_database(self, name: str) -> str:
         self.execute(f"CREATE DATABASE IF NOT EXISTS {self._quoted(name)} CHARACTER SET utf8mb4")
@@ -183,7 +175,8 @@ class LocalPostgreSQL(LocalDatabase, PostgreSQL):
 
     def __init__(self, settings: dict[str, str]) -> None:
         debian = sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)
-        self._binaries = _named_folder("ACEMQ_POSTGRES_BIN", "postgres") or _folder_of("postgres", *debian)
+        named = _named_folder("ACEMQ_POSTGRES_BIN", "postgres")
+        self._binaries = named or _folder_of("postgres", *debian, package="postgresql")
         super().__init__(settings)
 
     def url_of(self, database: str) -> str:
@@ -252,7 +245,7 @@ class LocalMariaDB(LocalDatabase, MariaDB):
     runs_as = "mysql"
 
     def __init__(self, settings: dict[str, str]) -> None:
-        self._server = _folder_of("mariadbd", Path("/usr/sbin")) / "mariadbd"
+        self._server = _folder_of("mariadbd", Path("/usr/sbin"), package="mariadb-server") / "mariadbd"
         super().__init__(settings)
 
     def url_of(self, database: str) -> str:
@@ -329,7 +322,7 @@ class LocalMySQL(LocalDatabase, MariaDB):
     _USER, _PASSWORD = "test", "Tq7-of-tests"
 
     def __init__(self, settings: dict[str, str]) -> None:
-        self._binaries = _named_folder("ACEMQ_MYSQL_BIN", "mysqld") or _folder_of("mysqld")
+        self._binaries = _named_folder("ACEMQ_MYSQL_BIN", "mysqld") or _folder_of("mysqld", package="mysql-server")
         super().__init__(settings)
 
     def url_of(self, database: str) -> str:
@@ -466,12 +459,12 @@ def _named_folder(variable: str, program: str) -> Path | None:
     return Path(named).absolute()
 
 
-def _folder_of(program: str, *elsewhere: Path) -> Path:
+def _folder_of(program: str, *elsewhere: Path, package: str) -> Path:
     """Where a server and its helpers lie: Debian keeps them off the PATH."""
     for folder in elsewhere:
         if (folder / program).exists():
             return folder
     found = shutil.which(program)
     if found is None:
-        raise CannotBeHad(f"no {program} on this machine")
+        raise CannotBeHad(f"no {program} on this machine", packages=[package])
     return Path(found).resolve().parent

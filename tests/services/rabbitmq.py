@@ -16,7 +16,7 @@ from typing import Any, cast
 
 from tests.secret import PASSWORD
 from tests.services.docker import DockerServer
-from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, install, nearest
+from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, nearest
 
 Setting = bool | int | str | timedelta
 
@@ -41,11 +41,7 @@ class RabbitMQ(Server):
         `consumer_timeout=timedelta(seconds=2)`, `heartbeat=1`, `ssl_listeners='[{"127.0.0.1", 5671}]'`.
         """
 
-        def installed() -> RabbitMQ:
-            install("rabbitmq-server")
-            return LocalRabbitMQ(settings)
-
-        return nearest("RabbitMQ", lambda: LocalRabbitMQ(settings), lambda: DockerRabbitMQ(settings), installed)
+        return nearest("RabbitMQ", lambda: LocalRabbitMQ(settings), lambda: DockerRabbitMQ(settings))
 
     port: int
     """On the loopback; the same for its whole life."""

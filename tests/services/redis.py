@@ -16,7 +16,7 @@ from urllib.parse import quote
 import trustme
 from redis import Connection, RedisError, SSLConnection
 
-from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, install, nearest
+from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports
 
 DEFAULT_SETTINGS = {"save": "", "appendonly": "yes", "appendfsync": "no", "repl_diskless_sync_delay": "0"}
 """Redis hands each write to the operating system before it answers, so SIGKILL loses nothing without fsync."""
@@ -35,21 +35,15 @@ class RedisServer(LocalServer):
 
         With `tls`, it speaks only TLS, and `ca_file` has the authority of its certificate.
         """
-
-        def local() -> RedisServer:
-            return cls(password, tls, replica_of, settings)
-
-        def installed() -> RedisServer:
-            install("redis-server")
-            return local()
-
-        return nearest("Redis", local, installed)
+        return cls(password, tls, replica_of, settings)
 
     def __init__(self, password: str, tls: bool, replica_of: RedisServer | None, settings: dict[str, str]) -> None:
         folder = os.environ.get("ACEMQ_REDIS_BIN") or None
         program = shutil.which("redis-server", path=folder) or shutil.which("valkey-server", path=folder)
         if program is None:
-            raise CannotBeHad(f"no redis-server in {folder}" if folder else "no redis-server on this machine")
+            if folder:
+                raise CannotBeHad(f"no redis-server in {folder}")
+            raise CannotBeHad("no redis-server on this machine", packages=["redis-server"])
         super().__init__()
         self.port, self.bus_port = free_ports(2)
         self.password = password

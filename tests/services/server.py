@@ -1,7 +1,6 @@
 """What tests may do to a server, and the ways one is had."""
 
 import atexit
-import fcntl
 import os
 import secrets
 import shutil
@@ -15,7 +14,6 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
-from functools import cache
 from itertools import islice
 from pathlib import Path
 from types import TracebackType
@@ -234,50 +232,6 @@ def nearest[S: "Server"](what: str, *routes: Callable[[], S]) -> S:
 
 
 def require_programs(**packages: str) -> None:
-    """Make sure that these programs are on the `PATH`. Each names the Debian package that has it."""
-    missing = {name: package for name, package in packages.items() if shutil.which(name) is None}
-    try:
-        for name, package in missing.items():
-            install(package)
-            if shutil.which(name) is None:
-                raise CannotBeHad(f"{package} is installed, but not on the PATH")
-    except CannotBeHad as refusal:
-        reason = f"no {' and no '.join(missing)} on this machine; {refusal}"
-        raise CannotBeHad(reason, packages=list(missing.values())) from None
-
-
-def install(package: str) -> None:
-    """A Debian package, where that may be done; else `CannotBeHad`."""
-    # The processes of a test run take turns: `apt-get update` fails instead of waiting for another one.
-    with Path(tempfile.gettempdir(), f"acemq-apt-{os.geteuid()}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        refusal = _not_installable(package)
-    if refusal:
-        raise CannotBeHad(refusal, packages=[package])
-
-
-@cache
-def _not_installable(package: str) -> str:
-    """Install a Debian package, once a session; why that failed, or nothing."""
-    if os.geteuid() != 0 or shutil.which("apt-get") is None:
-        return f"not root on Debian, so {package} was not installed"
-    # RUNLEVEL: Debian would start the service at once, on its usual port; tests want none but their own.
-    environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive", "RUNLEVEL": "1"}
-    options = ["-qq", "-o", "DPkg::Lock::Timeout=60"]
-    for step in (["update"], ["install", "-y", "--no-install-recommends", package]):
-        command = ["apt-get", *options, *step]
-        try:
-            done = subprocess.run(
-                command,
-                env=environment,
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                text=True,
-                timeout=300,
-                check=False,
-            )
-        except subprocess.TimeoutExpired:
-            return f"apt-get {step[0]} took longer than five minutes"
-        if done.returncode != 0:
-            return f"apt-get {step[0]} ended with {done.returncode}: {done.stderr.strip()[-500:]}"
-    return ""
+    """Raise `CannotBeHad` unless these programs are on the `PATH`. Each names the Debian package that has it."""
+    if missing := {name: package for name, package in packages.items() if shutil.which(name) is None}:
+        raise CannotBeHad(f"no {' and no '.join(missing)} on this machine", packages=list(missing.values()))
