@@ -1,8 +1,8 @@
 # Every target works on a clean clone and sets up what it needs in .venv; `make test ARGS="-k retry -x"` passes options on.
 
-# The first that is new enough.
-PYTHON ?= $(shell for each in python3 python3.15 python3.14 python3.13 python3.12 python3.11; do \
-	$$each -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$each && break; done)
+# The first that is new enough makes .venv. `make PYTHON=/path/to/python3` names another.
+PYTHON ?= python3 python3.15
+IS_NEW_ENOUGH := -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null
 VENV := .venv
 BIN := $(VENV)/bin
 PIP := $(BIN)/python -m pip --disable-pip-version-check install --quiet
@@ -11,7 +11,7 @@ ARGS ?=
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo demo-jobs deck test test-quick test-full test-versions fuzz mutate simulate soak bytecode
-.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean
+.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean always
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -133,11 +133,11 @@ clean:
 # A stamp says which of the extras are installed, for the pyproject.toml that it is newer than.
 
 # The demo ends with commands that open its data in the command line and the Deck.
-$(VENV)/demo.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/demo.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[rabbitmq,redis,sql,jobs,cli,deck]'
 	@touch $@
 
-$(VENV)/deck.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/deck.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[cli,deck,jobs,sql]'
 	@touch $@
 
@@ -145,21 +145,21 @@ $(VENV)/driver-%.stamp: $(VENV)/demo.stamp
 	$(PIP) --editable '.[$*]'
 	@touch $@
 
-$(VENV)/dev.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/dev.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[all]' --group dev
 	@touch $@
 
 # arq would hold redis-py at an old version for all that is measured. It also runs on the newest one.
-$(VENV)/bench.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/bench.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[all]' --group bench
 	$(PIP) --no-deps 'arq>=0.28,<0.29'
 	@touch $@
 
-$(VENV)/peers.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/peers.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[all]' --group bench-peers
 	@touch $@
 
-$(VENV)/release.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/release.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable . --group release
 	@touch $@
 
@@ -169,10 +169,25 @@ $(VENV)/fuzz.stamp: pyproject.toml
 	$(VENV)/fuzz/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[fuzz]'
 	@touch $@
 
-$(VENV)/mutate.stamp: pyproject.toml | $(BIN)/python
+$(VENV)/mutate.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[all]' --group mutate
 	@touch $@
 
-$(BIN)/python:
-	@test -n "$(PYTHON)" || { echo "acemq needs Python 3.11 or newer: make PYTHON=/path/to/python3 …" >&2; exit 1; }
-	$(PYTHON) -m venv $(VENV)
+# A .venv of an older Python is replaced, and so is one whose Python is gone or has no pip.
+HAS_VENV := $(shell $(BIN)/python $(IS_NEW_ENOUGH) && $(BIN)/python -c 'import pip' 2>/dev/null && echo yes)
+
+# The version is asked for outside of the clone, where .python-version makes pyenv's python3 fail if it has no 3.15.
+$(VENV)/python.stamp: $(if $(HAS_VENV),,always)
+ifndef HAS_VENV
+	@create=$$(for each in $(PYTHON); do $$each $(IS_NEW_ENOUGH) && echo "$$each -m venv" && exit; done; \
+		command -v uv >/dev/null && echo "uv venv --seed --python 3.15"); \
+	if [ -z "$$create" ]; then \
+		found=$$($(firstword $(PYTHON)) -V 2>/dev/null || { cd / && $(firstword $(PYTHON)) -V 2>/dev/null; }); \
+		echo "acemq needs Python 3.15, and found $${found:-none}. Install 3.15," \
+			"or install uv, with which make runs: uv venv --seed --python 3.15" >&2; \
+		exit 1; \
+	fi; \
+	if [ -e $(VENV) ]; then echo "Replacing $(VENV), which lacks Python 3.15 or pip"; rm -rf $(VENV); fi; \
+	echo "$$create $(VENV)"; $$create $(VENV)
+endif
+	@touch $@
