@@ -18,11 +18,8 @@ class CannotInstall(Exception):
     """The text says why, and what to do."""
 
 
-def install_program(program: Program, *, platform: str | None = None) -> Path:
-    """Return the `bin` folder of a program. Clones share it, and only the first one installs it.
-
-    `platform`: conda's name of another system than this one.
-    """
+def install_program(program: Program) -> Path:
+    """Return the `bin` folder of a program. Clones share it, and only the first one installs it."""
     folder = programs_folder()
     prefix = folder / f"{program.name}-{program.version}".lower()
     with (folder / "lock").open("w") as lock:
@@ -38,8 +35,6 @@ def install_program(program: Program, *, platform: str | None = None) -> Path:
             shutil.rmtree(prefix, ignore_errors=True)
             packages = [f"{package}={program.version}" for package in program.packages]
             where = ["--root-prefix", folder / "micromamba", "--prefix", prefix]
-            if platform:
-                where += ["--platform", platform]
             _run(
                 micromamba, "create", "--yes", "--quiet", *where, "--override-channels", "-c", "conda-forge", *packages
             )

@@ -1,8 +1,0 @@
-import pytest
-
-from tests.windows.wine import Windows
-
-
-@pytest.fixture(scope="session")
-def windows():
-    return Windows()
