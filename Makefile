@@ -59,8 +59,8 @@ else
 	@$(FULL) $(if $(PART),--part $(PART)) $(ARGS)
 endif
 
-# Other supported versions, which micromamba installs. `SET=oldest`, `previous` or `newest` runs one set.
-test-versions: | $(BIN)/python
+# The oldest and the newest supported servers, which micromamba installs. `SET=oldest` or `SET=newest` runs one set.
+test-versions: bytecode
 	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.

@@ -1,31 +1,30 @@
-"""Installs the newest and the oldest supported versions, and runs the tests of each set. Other options go to pytest."""
+"""Installs the newest and the oldest supported servers, and runs the tests of each set. Other options go to pytest."""
 
 import os
 import subprocess
 import sys
 from argparse import ArgumentParser
-from pathlib import Path
 
-from tests.versions.install import CannotInstall, install_libraries, install_program
+from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import ROOT, SETS, VersionSet
 
 
-def install(versions: VersionSet) -> tuple[Path, dict[str, str]]:
-    """Return the Python of the set, and the variables that name its servers."""
+def install(versions: VersionSet) -> dict[str, str]:
+    """Return the variables that name the servers of the set."""
     folders = {server.variable: str(install_program(server)) for server in versions.servers if server.packages}
-    numbers = {each.variable: each.version for each in versions.servers if each.variable and not each.packages}
-    return install_libraries(versions), folders | numbers
+    numbers = {each.variable: each.version for each in versions.servers if not each.packages}
+    return folders | numbers
 
 
 def run(versions: VersionSet, options: list[str], *, only_ci: bool) -> bool:
     """Whether the tests of the set pass. A server that is missing fails its tests."""
-    python, folders = install(versions)
-    print(f"Testing the {versions.name} versions", flush=True)
+    variables = install(versions)
+    print(f"Testing the {versions.name} servers", flush=True)
     # As `testpaths`, so that a path among the options replaces them.
     paths = " ".join(versions.paths(only_ci=only_ci))
     selection = ["--version-set", versions.name, *(["--ci"] if only_ci else []), "--override-ini", f"testpaths={paths}"]
-    environment = os.environ | folders | {"ACEMQ_REQUIRE_SERVICES": "1"}
-    command = [python, "-m", "pytest", *selection, *options]
+    environment = os.environ | variables | {"ACEMQ_REQUIRE_SERVICES": "1"}
+    command = [sys.executable, "-m", "pytest", *selection, *options]
     return subprocess.run(command, cwd=ROOT, env=environment, check=False).returncode == 0
 
 
@@ -35,7 +34,7 @@ def main() -> int | str:
     parser.add_argument("--ci", action="store_true", help="run only the tests that CI runs on each set")
     parser.add_argument("--install", action="store_true", help="only install the sets")
     chosen, options = parser.parse_known_args()
-    sets = [SETS[chosen.set]] if chosen.set else [each for each in SETS.values() if each.in_ci.named or not chosen.ci]
+    sets = [SETS[chosen.set]] if chosen.set else SETS.values()
     os.umask(0o022)  # the databases may run as other users
     try:
         if chosen.install:
@@ -47,7 +46,7 @@ def main() -> int | str:
         return str(reason)
     except KeyboardInterrupt:
         return 130
-    return f"Tests failed on the {' and the '.join(failed)} versions." if failed else 0
+    return f"Tests failed on the {' and the '.join(failed)} servers." if failed else 0
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Installs the programs of a set from conda-forge, and its libraries into a virtual environment."""
+"""Installs servers from conda-forge."""
 
 import fcntl
 import os
@@ -8,10 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.versions.sets import ROOT, STATE, Program, VersionSet
-
-UV = Program("uv", "0", ("uv",))
-"""pip cannot choose the lowest versions."""
+from tests.versions.sets import Program
 
 
 class CannotInstall(Exception):
@@ -35,28 +32,12 @@ def install_program(program: Program) -> Path:
             shutil.rmtree(prefix, ignore_errors=True)
             packages = [f"{package}={program.version}" for package in program.packages]
             where = ["--root-prefix", folder / "micromamba", "--prefix", prefix]
-            _run(
-                micromamba, "create", "--yes", "--quiet", *where, "--override-channels", "-c", "conda-forge", *packages
-            )
+            channel = ["--override-channels", "-c", "conda-forge"]
+            command = [micromamba, "create", "--yes", "--quiet", *where, *channel, *packages]
+            if subprocess.run(command, stdin=subprocess.DEVNULL, check=False).returncode != 0:
+                raise CannotInstall(f"This command failed: {' '.join(map(str, command))}")
             (prefix / "complete").touch()
     return prefix / "bin"
-
-
-def install_libraries(versions: VersionSet) -> Path:
-    """Return the Python of the set's virtual environment. It is made again when `pyproject.toml` has changed."""
-    python, uv = install_program(versions.python) / "python", install_program(UV) / "uv"
-    environment = STATE / versions.name
-    stamp, wanted = environment / "stamp", f"{python}\n{(ROOT / 'pyproject.toml').read_text()}"
-    if not stamp.exists() or stamp.read_text() != wanted:
-        print(f"Installing the {versions.name} libraries in {environment}", flush=True)
-        shutil.rmtree(environment, ignore_errors=True)
-        resolution = "lowest-direct" if versions.has_lowest_dependencies else "highest"
-        _run(uv, "venv", "--quiet", "--python", python, environment)
-        wanted_libraries = ("--editable", ".", "--requirements", "pyproject.toml", "--extra", "dev-tests")
-        options = ("--quiet", "--compile-bytecode", "--python", environment, "--resolution", resolution)
-        _run(uv, "pip", "install", *options, *wanted_libraries)
-        stamp.write_text(wanted)
-    return environment / "bin" / "python"
 
 
 def programs_folder() -> Path:
@@ -71,8 +52,3 @@ def programs_folder() -> Path:
     if os.geteuid() == 0 and not all(each.stat().st_mode & stat.S_IXOTH for each in (folder, *folder.parents)):
         raise CannotInstall(f"The users mysql and postgres have no access to {folder}. {advice}")
     return folder
-
-
-def _run(*command: str | Path) -> None:
-    if subprocess.run(command, cwd=ROOT, stdin=subprocess.DEVNULL, check=False).returncode != 0:
-        raise CannotInstall(f"This command failed, for the reason above: {' '.join(map(str, command))}")

@@ -2,8 +2,7 @@
 
 import pytest
 
-from tests.suites import short_tests
-from tests.versions.sets import SETS, VERSION_CHECKS, VersionSet
+from tests.versions.sets import SETS, VersionSet
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -17,16 +16,13 @@ def chosen_set(config: pytest.Config) -> VersionSet | None:
 
 @pytest.hookimpl(trylast=True)  # after tests/conftest.py has set its markers
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    chosen = chosen_set(config)
-    short = short_tests(items) if chosen else set()
+    if (chosen := chosen_set(config)) is None:
+        return
 
     def is_wanted(item: pytest.Item) -> bool:
-        if chosen is None:
-            return not item.nodeid.startswith(VERSION_CHECKS)
         if config.option.ci and item.get_closest_marker("slow"):  # a scenario that its conformance suite calls slow
             return False
-        is_quick = item in short and not item.get_closest_marker("services")
-        return chosen.has(item.nodeid, is_quick=is_quick, only_ci=config.option.ci)
+        return chosen.has(item.nodeid, only_ci=config.option.ci)
 
     config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
     items[:] = filter(is_wanted, items)

@@ -1,26 +1,22 @@
-"""A set runs on the versions that it names. These tests run only with `--version-set`."""
+"""The tests run on the servers that the manual names: those of the chosen set, or without one, those of Debian."""
 
 import os
-import platform
-from importlib.metadata import version
 
-from packaging.version import Version
+import pytest
 
 from tests.versions.plugin import chosen_set
-from tests.versions.sets import lower_bounds
+from tests.versions.sets import INSTALLED_SERVERS
 
-LIBRARY = "library "
+pytestmark = pytest.mark.full
 
 
 def pytest_generate_tests(metafunc):
-    if (chosen := chosen_set(metafunc.config)) is None:
-        return
-    # Outside of CI, the installed servers may have any version.
-    servers = [each for each in chosen.servers if each.variable or os.environ.get("CI")]
-    programs = {each.name.lower(): each.version for each in (chosen.python, *servers)}
-    bounds = lower_bounds() if chosen.has_lowest_dependencies else {}
-    libraries = {f"{LIBRARY}{name}": bound for name, bound in bounds.items()}
-    metafunc.parametrize(("name", "wanted"), list((programs | libraries).items()))
+    if chosen := chosen_set(metafunc.config):
+        servers = chosen.servers
+    else:
+        # Outside of CI, the installed servers may have any version.
+        servers = INSTALLED_SERVERS if os.environ.get("CI") else ()
+    metafunc.parametrize(("name", "wanted"), [(each.name.lower(), each.version) for each in servers])
 
 
 def running_version(name, fixture):
@@ -36,12 +32,7 @@ def running_version(name, fixture):
             return fixture("redis_server").info("server")[f"{name}_version"]
         case "kafka":
             return fixture("kafka").version
-        case _:
-            return platform.python_version()
 
 
 def test_the_version_is_the_named_one(request, name, wanted):
-    if name.startswith(LIBRARY):
-        assert Version(version(name.removeprefix(LIBRARY))) == Version(wanted)
-    else:
-        assert running_version(name, request.getfixturevalue).startswith(f"{wanted}.")
+    assert running_version(name, request.getfixturevalue).startswith(f"{wanted}.")

@@ -7,12 +7,10 @@ import tempfile
 
 import pytest
 
-from tests.versions.sets import NEWEST, OLDEST, PREVIOUS, ROOT, SETS, lower_bounds
-
-LISTS = [tests for each in SETS.values() for tests in (each.in_ci, each.further)]
+from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS
 
 
-@pytest.mark.parametrize("beginning", sorted({name for each in LISTS for name in (*each.named, *each.quick)}))
+@pytest.mark.parametrize("beginning", sorted({name for each in SETS.values() for name in (*each.in_ci, *each.further)}))
 def test_a_set_names_only_tests_that_exist(beginning):
     path, _, name = beginning.partition("::")
 
@@ -21,23 +19,16 @@ def test_a_set_names_only_tests_that_exist(beginning):
 
 
 @pytest.mark.parametrize(
-    ("test", "is_quick", "in_ci", "in_all"),
+    ("test", "in_ci", "in_all"),
     [
-        ("tests/engine/consuming/test_retry.py::test[memory]", True, [NEWEST], [NEWEST, PREVIOUS]),
-        ("tests/engine/consuming/test_retry.py::test[rabbitmq]", False, [], []),
-        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", False, [NEWEST], [NEWEST, OLDEST]),
-        ("tests/transports/redis/test_conformance.py::TestRedisCluster::test", False, [], [NEWEST, OLDEST]),
-        ("tests/examples/test_django_shop.py::test", False, [], [NEWEST]),
+        ("tests/engine/consuming/test_retry.py::test[rabbitmq]", [], []),
+        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", [NEWEST], [NEWEST, OLDEST]),
+        ("tests/transports/redis/test_conformance.py::TestRedisCluster::test", [], [NEWEST, OLDEST]),
     ],
 )
-def test_a_set_has_its_named_tests_and_the_quick_ones_of_its_folders(test, is_quick, in_ci, in_all):
-    assert [each for each in SETS.values() if each.has(test, is_quick=is_quick, only_ci=True)] == in_ci
-    assert [each for each in SETS.values() if each.has(test, is_quick=is_quick, only_ci=False)] == in_all
-
-
-def test_bounds_are_read_from_the_dependencies_and_the_extras():
-    assert lower_bounds().keys() >= {"msgspec", "SQLAlchemy", "uvloop", "aio-pika"}
-    assert "hypothesis" not in lower_bounds()
+def test_a_set_has_the_tests_that_it_names(test, in_ci, in_all):
+    assert [each for each in SETS.values() if each.has(test, only_ci=True)] == in_ci
+    assert [each for each in SETS.values() if each.has(test, only_ci=False)] == in_all
 
 
 @pytest.mark.parametrize(("mode", "text"), [(0o755, "micromamba is not on the PATH"), (0o777, "Another user could")])
