@@ -63,9 +63,9 @@ endif
 test-versions: bytecode
 	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
 
-# All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
-fuzz: $(VENV)/fuzz.stamp
-	@$(VENV)/fuzz/bin/python -m tests.fuzz $(TARGET) $(ARGS)
+# All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=--seconds=60` sets the seconds.
+fuzz: $(VENV)/dev.stamp
+	@$(BIN)/python -m tests.fuzz $(TARGET) $(ARGS)
 
 # All groups of tests/mutation/groups.toml, or `GROUP=once`. `make -j2 mutate` runs two at once.
 mutate: $(addprefix mutate-,$(or $(GROUP),once outbox partition leases replay))
@@ -161,12 +161,6 @@ $(VENV)/peers.stamp: pyproject.toml $(VENV)/python.stamp
 
 $(VENV)/release.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable . --group release
-	@touch $@
-
-# atheris has no build for Python 3.15 yet.
-$(VENV)/fuzz.stamp: pyproject.toml
-	python3.14 -m venv $(VENV)/fuzz
-	$(VENV)/fuzz/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[fuzz]'
 	@touch $@
 
 $(VENV)/mutate.stamp: pyproject.toml $(VENV)/python.stamp

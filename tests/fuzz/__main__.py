@@ -7,13 +7,23 @@ build/fuzz/TARGET keeps the inputs that reached new branches. A finding is a fil
 `make fuzz TARGET=cron ARGS=build/fuzz/cron-crash-…`, and add a plain test for it to the tests of its parser.
 """
 
+import faulthandler
 import logging
+import resource
+import signal
 import subprocess
 import sys
 import time
+import warnings
+from argparse import ArgumentParser
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from hashlib import sha256
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from random import Random
+
+from tests.fuzz.engine import Coverage, Fuzzer
 
 TARGETS = {
     "amqp": ("transports/rabbitmq/*",),
@@ -36,61 +46,102 @@ TARGETS = {
 FOLDER = Path("build/fuzz")
 PACKAGE = Path(__file__).parents[2] / "acemq"
 MAX_SECONDS_PER_INPUT = 2
-"""Processor time, which a busy machine does not change. libFuzzer's `-timeout` ends an endless loop."""
-DEFAULT_OPTIONS = ("-max_total_time=600", "-max_len=8192", "-timeout=120", "-rss_limit_mb=1024", "-print_final_stats=1")
+"""Processor time, which a busy machine does not change."""
+HANG_SECONDS = 120
+"""Ends an endless loop, also in compiled code."""
+MAX_MEMORY_BYTES = 2**30
 
 
 def main(arguments: list[str]) -> int | str:
-    """Run the target that the first argument names, or all. The other arguments are for libFuzzer."""
-    if not arguments or arguments[0].startswith("-"):
-        failed = [name for name in TARGETS if not _passes(name, arguments)]
-        return f"These targets have failed: {', '.join(failed)}. Their inputs are in {FOLDER}." if failed else 0
-    name, *options = arguments
-    if name not in TARGETS:
-        return f"There is no fuzz target {name!r}. Set TARGET to one of {', '.join(TARGETS)}, or leave it out for all."
-    _fuzz(name, options)
-    return 0
+    parser = ArgumentParser("python -m tests.fuzz", description=__doc__)
+    parser.add_argument("target", nargs="?", help="default: all in turn")
+    parser.add_argument("files", nargs="*", type=Path, help="check only the inputs in these files")
+    parser.add_argument("--seconds", type=float, default=600, help="for each target; default: 600")
+    chosen = parser.parse_args(arguments)
+    if chosen.target is not None and chosen.target not in TARGETS:
+        known = ", ".join(TARGETS)
+        return f"There is no fuzz target {chosen.target!r}. Set TARGET to one of {known}, or leave it out for all."
+    if chosen.files:
+        with _checker(chosen.target) as check:
+            for file in chosen.files:
+                check(file.read_bytes())
+        return 0
+    failed = [name for name in ([chosen.target] if chosen.target else TARGETS) if not _passes(name, chosen.seconds)]
+    return f"These targets have failed: {', '.join(failed)}. Their inputs are in {FOLDER}." if failed else 0
 
 
-def _passes(name: str, options: list[str]) -> bool:
-    """Each target needs a process of its own, as libFuzzer ends the process."""
+def _passes(name: str, seconds: float) -> bool:
+    """Each target has a process of its own, as an input may end that process."""
     print(f"== {name}", flush=True)
-    return subprocess.run([sys.executable, "-m", "tests.fuzz", name, *options], check=False).returncode == 0
+    (FOLDER / name).mkdir(parents=True, exist_ok=True)
+    current = FOLDER / f"{name}-current"
+    current.unlink(missing_ok=True)
+    program = f"from tests.fuzz.__main__ import fuzz; fuzz({name!r}, {seconds})"
+    passed = subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
+    if not passed and current.exists():
+        finding = current.replace(FOLDER / f"{name}-crash-{_digest(current.read_bytes())}")
+        print(f"Repeat it with: make fuzz TARGET={name} ARGS={finding}", flush=True)
+    return passed
 
 
-def _fuzz(name: str, options: list[str]) -> None:
-    atheris: Any = import_module("atheris")  # of the extra `fuzz`, without types
-    logging.disable()  # a warning about bad input would appear a million times
-    # `include` takes only whole packages.
-    with atheris.instrument_imports(include=["acemq"], exclude=_modules("**/*") - _modules(*TARGETS[name])):
-        target = import_module(f"tests.fuzz.{name}")
-    corpus, words = FOLDER / name, FOLDER / f"{name}.dict"
-    corpus.mkdir(parents=True, exist_ok=True)
-    for number, seed in enumerate(target.SEEDS):
-        (corpus / f"seed-{number}").write_bytes(seed)
-    words.write_text("".join(f'"{_escaped(word)}"\n' for word in target.WORDS))
-    inputs = [] if any(not option.startswith("-") for option in options) else [str(corpus)]
+def fuzz(name: str, seconds: float) -> None:
+    """Raise at the first finding. The file `NAME-current` then has its input, also if the process has died."""
+    target = import_module(f"tests.fuzz.{name}")
+    words = [word.encode() if isinstance(word, str) else word for word in target.WORDS]
+    files = {str(file) for pattern in TARGETS[name] for file in PACKAGE.glob(f"{pattern}.py")}
+    corpus, current = FOLDER / name, FOLDER / f"{name}-current"
 
-    with target.checker() as check:
+    with _checker(name) as check, current.open("wb", buffering=0) as record, Coverage(files) as coverage:
 
-        def check_in_time(data: bytes) -> None:
-            start = time.process_time()
+        def record_and_check(data: bytes) -> None:
+            record.seek(0)
+            record.write(data)
+            record.truncate()
             check(data)
+
+        fuzzer = Fuzzer(record_and_check, coverage, words, Random())
+        for data in dict.fromkeys((*target.SEEDS, *(file.read_bytes() for file in corpus.iterdir()))):
+            fuzzer.add(data)
+        known, count, deadline = len(coverage), 0, time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            count += 1
+            if (data := fuzzer.try_one()) is not None:
+                (corpus / _digest(data)).write_bytes(data)
+    current.unlink()
+    print(f"{count:,} inputs have reached {len(coverage):,} lines and branches, {len(coverage) - known:,} of them new")
+
+
+@contextmanager
+def _checker(name: str) -> Iterator[Callable[[bytes], None]]:
+    """The check of a target, with limits on time and memory."""
+    # A warning about bad input would appear a million times.
+    logging.disable()
+    warnings.simplefilter("ignore")
+    faulthandler.enable()
+    faulthandler.register(signal.SIGALRM, chain=True)  # prints the stack before the signal ends the process
+    if sys.platform == "linux":  # An input must not take the memory of the machine before it is reported.
+        resource.setrlimit(resource.RLIMIT_DATA, (4 * MAX_MEMORY_BYTES, 4 * MAX_MEMORY_BYTES))
+
+    with import_module(f"tests.fuzz.{name}").checker() as check:
+
+        def check_within_limits(data: bytes) -> None:
+            start = time.process_time()
+            signal.alarm(HANG_SECONDS)
+            check(data)
+            signal.alarm(0)
             assert time.process_time() - start < MAX_SECONDS_PER_INPUT, "this input takes too long"
+            peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+            assert peak < MAX_MEMORY_BYTES, "this input takes too much memory"
 
-        paths = f"-dict={words}", f"-artifact_prefix={corpus}-"
-        atheris.Setup([sys.argv[0], *DEFAULT_OPTIONS, *paths, *options, *inputs], check_in_time)
-        atheris.Fuzz()
-
-
-def _modules(*patterns: str) -> set[str]:
-    files = (file.relative_to(PACKAGE.parent) for pattern in patterns for file in PACKAGE.glob(f"{pattern}.py"))
-    return {".".join(file.with_suffix("").parts).removesuffix(".__init__") for file in files}
+        yield check_within_limits
 
 
-def _escaped(word: str | bytes) -> str:
-    return "".join(f"\\x{byte:02x}" for byte in (word.encode() if isinstance(word, str) else word))
+def _digest(data: bytes) -> str:
+    return sha256(data).hexdigest()[:16]
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    try:
+        sys.exit(main(sys.argv[1:]))
+    except KeyboardInterrupt:
+        sys.exit(130)
