@@ -73,7 +73,7 @@ def checker():
 
 def check(data):
     scheme, password, rest = texts(data, 3)
-    if SECRET in data.decode(errors="ignore").lower() or "://" in scheme:  # the fuzzer learns it from comparisons
+    if SECRET in data.decode(errors="ignore").lower() or "://" in scheme:
         return
     random = Random(data)
     # An unknown scheme takes as long as a hundred other inputs, as it is sought among the installed packages.
