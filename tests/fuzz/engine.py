@@ -58,7 +58,7 @@ class Fuzzer:
 
     def try_one(self) -> bytes | None:
         """Check a new input. Return it if it has reached new code."""
-        data = self._random.choice(self.corpus)
+        data = self._known_input()
         for _ in range(self._random.choice((1, 1, 2, 3, 8))):
             data = self._changed(data)[:MAX_INPUT_BYTES]
         known = len(self._coverage)
@@ -68,11 +68,15 @@ class Fuzzer:
         self.corpus.append(data)
         return data
 
+    def _known_input(self) -> bytes:
+        """Prefer early ones. They are the valid seeds, while most later ones end in an error."""
+        return self.corpus[int(len(self.corpus) * self._random.random() ** 3)]
+
     def _changed(self, data: bytes) -> bytes:
         """Replace a part, which may be empty."""
         random = self._random
         start, end = self._part_of(data)
-        match random.randrange(8):
+        match random.randrange(10):
             case 0:
                 new = b""
             case 1:
@@ -85,10 +89,12 @@ class Fuzzer:
                 new = str(2 ** random.choice((0, 3, 5, 8, 16, 31, 32, 63, 64)) + random.randint(-2, 1)).encode()
             case 5:
                 new = data[start:end] * random.choice((2, 2, 3, 10, 300))
-            case 6 if self._words:
+            case 6:
+                new = str(random.randrange(random.choice((10, 100)))).encode()
+            case 7 if self._words:
                 new = random.choice(self._words)
             case _:
-                other = random.choice(self.corpus)
+                other = self._known_input()
                 new = other[slice(*self._part_of(other))]
         return data[:start] + new + data[end:]
 
