@@ -12,6 +12,7 @@ from django.conf import settings
 from django.db import connection, transaction
 from django.db.transaction import TransactionManagementError
 from django.tasks import exceptions as errors
+from django.tasks import signals, task
 from django.tasks.exceptions import InvalidTask
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone
@@ -34,7 +35,6 @@ from acemq.jobs import BlockingJobs, Dedupe, Jobs, Until
 from acemq.jobs.jobs import tasks_of
 from acemq.testing import MessageHarness
 from depot import tasks
-from depot.api import signals, task
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, dispatch, echo, fail, flaky, give, look_around, pack, pack_async
 
