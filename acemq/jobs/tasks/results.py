@@ -227,6 +227,8 @@ def _followed(annotation: Any) -> Any:
     """Follow an alias. One such as `Page[int]` stays if it stands for data alone, as stored results name it so."""
     while isinstance(annotation, typing.TypeAliasType):
         annotation = annotation.__value__
+    if not isinstance(typing.get_origin(annotation), typing.TypeAliasType):
+        return annotation
     outer = (typing.get_origin(each) or each for each in members_of(annotation))
     return without_alias(annotation) if any(each in _NO_DATA for each in outer) else annotation
 
