@@ -6,10 +6,10 @@ from typing import Any
 from acemq.codec.claim_check import INLINE, STORED
 from acemq.codec.encryption import MAGIC, EncryptedCodec
 from acemq.codec.formats import ENCRYPTED, media_type
-from acemq.core.identity import is_same_content
+from acemq.core.claims.claim_fingerprints import KeyKind, body_hash, note_of, plain_notes, queue_note
+from acemq.core.claims.identity import is_same_content
 from acemq.core.marks import without_marks
 from acemq.core.message import Message
-from acemq.core.notes import KeyKind, body_hash, note_of, plain_notes, queue_note
 from acemq.core.transport import Delivery
 from acemq.errors import DecryptError
 

@@ -3,8 +3,8 @@
 from datetime import timedelta
 from enum import StrEnum
 
+from acemq.core.claims.replay_marks import Doubt
 from acemq.core.clock import Duration, check_duration
-from acemq.core.doubts import Doubt
 from acemq.errors import ConfigurationError
 
 MAX_IN_PROGRESS_DELAY = timedelta(minutes=15)

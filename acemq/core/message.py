@@ -10,10 +10,11 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core import headers as h
-from acemq.core import notices
 from acemq.core.ack import Ack
+from acemq.core.claims import failure_notices
+from acemq.core.claims.claim_fingerprints import PlainHashes
+from acemq.core.claims.replay_marks import doubt_of
 from acemq.core.clock import SYSTEM, Clock
-from acemq.core.doubts import doubt_of
 from acemq.core.envelope import (
     MAX_EPOCH_MS,
     Envelope,
@@ -27,7 +28,6 @@ from acemq.core.envelope import (
 )
 from acemq.core.faults import fault_id, is_fault_id
 from acemq.core.headers import Headers
-from acemq.core.notes import PlainHashes
 from acemq.core.transport import Delivery
 
 
@@ -387,10 +387,12 @@ def failure_of(headers: Headers) -> FailureInfo | None:
 
 
 def _noticed_failure(headers: Headers) -> FailureInfo | None:
-    told = notices.noticed_failure(headers)
+    told = failure_notices.noticed_failure(headers)
     if (failure := failure_of(told)) is None:
         return None
-    return replace(failure, is_final=failure.is_final or notices.SKIPPED in told, key=h.text(told.get(notices.KEY)))
+    return replace(
+        failure, is_final=failure.is_final or failure_notices.SKIPPED in told, key=h.text(told.get(failure_notices.KEY))
+    )
 
 
 def has_old_failure(headers: Headers) -> bool:

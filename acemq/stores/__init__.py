@@ -4,24 +4,24 @@ Each port is a small Protocol that an application can implement itself. A relay 
 Every other ability of a store is a Protocol of its own, and is used if the store has it.
 """
 
-from acemq.core.idempotency import CLAIM_LEASE as CLAIM_LEASE
-from acemq.core.idempotency import PUT_BACK_AFTER as PUT_BACK_AFTER
-from acemq.core.idempotency import RETENTION as RETENTION
-from acemq.core.idempotency import ClaimKey as ClaimKey
-from acemq.core.idempotency import Fingerprint as Fingerprint
-from acemq.core.idempotency import Idempotency as Idempotency
-from acemq.core.idempotency import IdempotencyClaim as IdempotencyClaim
-from acemq.core.idempotency import IdempotencyStore as IdempotencyStore
-from acemq.core.idempotency import ReaderKey as ReaderKey
-from acemq.core.idempotency import StepKey as StepKey
-from acemq.core.idempotency import body_fingerprint as body_fingerprint
-from acemq.core.idempotency import check_claim_key as check_claim_key
-from acemq.core.idempotency import claim_in as claim_in
-from acemq.core.idempotency import claim_key as claim_key
-from acemq.core.idempotency import envelope_id as envelope_id
-from acemq.core.idempotency import hashed_key as hashed_key
-from acemq.core.idempotency import queue_and_id as queue_and_id
-from acemq.core.idempotency import queue_and_inherited_id as queue_and_inherited_id
+from acemq.core.claims.idempotency import CLAIM_LEASE as CLAIM_LEASE
+from acemq.core.claims.idempotency import PUT_BACK_AFTER as PUT_BACK_AFTER
+from acemq.core.claims.idempotency import RETENTION as RETENTION
+from acemq.core.claims.idempotency import ClaimKey as ClaimKey
+from acemq.core.claims.idempotency import Fingerprint as Fingerprint
+from acemq.core.claims.idempotency import Idempotency as Idempotency
+from acemq.core.claims.idempotency import IdempotencyClaim as IdempotencyClaim
+from acemq.core.claims.idempotency import IdempotencyStore as IdempotencyStore
+from acemq.core.claims.idempotency import ReaderKey as ReaderKey
+from acemq.core.claims.idempotency import StepKey as StepKey
+from acemq.core.claims.idempotency import body_fingerprint as body_fingerprint
+from acemq.core.claims.idempotency import check_claim_key as check_claim_key
+from acemq.core.claims.idempotency import claim_in as claim_in
+from acemq.core.claims.idempotency import claim_key as claim_key
+from acemq.core.claims.idempotency import envelope_id as envelope_id
+from acemq.core.claims.idempotency import hashed_key as hashed_key
+from acemq.core.claims.idempotency import queue_and_id as queue_and_id
+from acemq.core.claims.idempotency import queue_and_inherited_id as queue_and_inherited_id
 from acemq.stores.offsets import OffsetStore as OffsetStore
 from acemq.stores.offsets import SharedOffsetStore as SharedOffsetStore
 from acemq.stores.offsets import check_offset as check_offset

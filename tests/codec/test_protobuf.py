@@ -27,7 +27,7 @@ from acemq.app import program_of
 from acemq.app.asyncapi import describe
 from acemq.codec import Codecs, Reader
 from acemq.core import headers as h
-from acemq.core.notices import notice_headers
+from acemq.core.claims.failure_notices import notice_headers
 from acemq.core.tombstones import RECORD_HEADER
 from acemq.jobs import Jobs
 from tests.waiting import until

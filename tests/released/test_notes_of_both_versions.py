@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbIdempotencyStore
-from acemq.core.notes import LEASED_BODY, note_of, queue_note
+from acemq.core.claims.claim_fingerprints import LEASED_BODY, note_of, queue_note
 from tests.released.handler_process import program
 
 pytestmark = pytest.mark.full

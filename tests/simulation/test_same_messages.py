@@ -2,7 +2,7 @@
 
 import pytest
 
-from acemq.core import identity
+from acemq.core.claims import identity
 from tests.simulation.same_messages import TABLE, DrawnSameMessages
 
 

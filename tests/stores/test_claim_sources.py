@@ -8,11 +8,11 @@ import pytest
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from acemq import Ack, Batch, Envelope, Message, RetryPolicy, Topology, UnitOfWork, envelope_id
+from acemq.core.claims.claim_fingerprints import KeyKind
 from acemq.core.envelope import to_millis
-from acemq.core.notes import KeyKind
 from acemq.core.transport import Delivery
 from acemq.stores.sql import claim_sources
-from acemq.stores.sql.claim_sources import SENT_NOW, arrival_of
+from acemq.stores.sql.claims.horizons import SENT_NOW, arrival_of
 from tests.stores.places import DATABASES, place_at, url_for
 from tests.waiting import until, until_async
 

@@ -17,11 +17,11 @@ from acemq import (
     MemoryIdempotencyStore,
     TopologyError,
 )
+from acemq.core.claims.claim_fingerprints import LEASED_BODY, note_of, queue_note
+from acemq.core.claims.idempotency import claim_key
 from acemq.core.clock import MovableClock
-from acemq.core.idempotency import claim_key
-from acemq.core.notes import LEASED_BODY, note_of, queue_note
 from acemq.stores import ClaimKey, Fingerprint
-from acemq.stores.sql import idempotency
+from acemq.stores.sql.claims import store as idempotency
 from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, movable_place
 from tests.waiting import LIMIT_SECONDS

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import pytest
 
 from acemq import Ack, PartitionFailure, Routes, Topology, blocking
-from acemq.core.doubts import doubt_of
+from acemq.core.claims.replay_marks import doubt_of
 from acemq.errors import ReplayError
 from acemq.ops.corrections import correct_dead_letter
 from tests.announcing import fail

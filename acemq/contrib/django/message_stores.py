@@ -24,9 +24,9 @@ from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
+from acemq.core.claims.idempotency import Lookup, RefusalAnswer
+from acemq.core.claims.identity import OnceRefusal
 from acemq.core.clock import Clock
-from acemq.core.idempotency import Lookup, RefusalAnswer
-from acemq.core.identity import OnceRefusal
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
 from acemq.stores.held import HELD_TABLE

@@ -7,9 +7,9 @@ from typing import Any, Literal, TypedDict
 from acemq._util.checks import check_option_kinds, check_option_names, check_option_types, check_range
 from acemq._util.inspection import check_plain_function
 from acemq.codec import AnyCodec
+from acemq.core.claims.idempotency import Idempotency, IdempotencyStore
 from acemq.core.clock import Duration, check_duration
 from acemq.core.headers import HeaderValue
-from acemq.core.idempotency import Idempotency, IdempotencyStore
 from acemq.core.message import Message
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.transport import Capabilities

@@ -13,7 +13,7 @@ lazy from acemq.app.program import Program
 lazy from acemq.stores.sql import DbIdempotencyStore
 
 if TYPE_CHECKING:
-    from acemq.stores.sql.claim_rows import StoredClaim
+    from acemq.stores.sql.claims.rows import StoredClaim
 
 
 class FoundClaims(msgspec.Struct, frozen=True):

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from acemq.codec.opaque import is_opaque
 from acemq.control.messages import HaltStatus
-from acemq.core.doubts import OTHER_BODY, doubt_of
-from acemq.core.identity import Claimant
-from acemq.core.notes import note_of
+from acemq.core.claims.claim_fingerprints import note_of
+from acemq.core.claims.identity import Claimant
+from acemq.core.claims.replay_marks import OTHER_BODY, doubt_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
@@ -24,7 +24,7 @@ from acemq.ops.explain.sent_messages import QueueVisit, SentMessage
 from acemq.patterns.base.partition_keys import queue_of
 
 if TYPE_CHECKING:
-    from acemq.stores.sql.claim_rows import StoredClaim
+    from acemq.stores.sql.claims.rows import StoredClaim
 
 _NOT_REACHED = PartOutcome("not reached", "not reached", "Not reached")
 

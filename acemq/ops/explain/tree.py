@@ -9,7 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core import headers as h
-from acemq.core.notices import noticed_failure
+from acemq.core.claims.failure_notices import noticed_failure
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outcomes import Evidence
 from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts

@@ -9,7 +9,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import force_setattr
 
-from acemq.core.doubts import doubt_of
+from acemq.core.claims.replay_marks import doubt_of
 from acemq.core.message import Message
 from acemq.engine.connection import runtime_of
 from acemq.errors import ConfigurationError

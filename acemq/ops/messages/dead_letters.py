@@ -8,7 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.checks import check_range
-from acemq.core.doubts import doubt_of
+from acemq.core.claims.replay_marks import doubt_of
 from acemq.core.headers import FAILED_TRACE, HeaderValue
 from acemq.core.message import NO_FAILURE, Message
 from acemq.core.transport import Settlement, Verb

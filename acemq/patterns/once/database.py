@@ -18,7 +18,7 @@ from acemq.patterns.once.session_work import SessionWork
 from acemq.patterns.once.work import check_inbox
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claim_sources import SourceProgress
+from acemq.stores.sql.claims.horizons import SourceProgress
 
 
 class OnceDatabase:

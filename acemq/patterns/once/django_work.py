@@ -21,7 +21,7 @@ from acemq.patterns.once.work import check_inbox, mark_behind_pooler
 from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claim_sources import SourceProgress
+from acemq.stores.sql.claims.horizons import SourceProgress
 
 log = logging.getLogger("acemq")
 

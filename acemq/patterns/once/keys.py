@@ -6,13 +6,13 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from acemq.core.claims.claim_fingerprints import KeyKind
+from acemq.core.claims.idempotency import check_claim_key
 from acemq.core.envelope import inherited_id
-from acemq.core.idempotency import check_claim_key
 from acemq.core.message import Message
-from acemq.core.notes import KeyKind
 from acemq.engine.telemetry import text_of
 from acemq.errors import FatalError
-from acemq.stores.sql.refusals import claimant_for, with_claimant
+from acemq.stores.sql.claims.refusals import claimant_for, with_claimant
 
 type KeyFunction = Callable[[Message[Any]], str]
 type RunKeyFunction = Callable[[Message[Any]], str | None]

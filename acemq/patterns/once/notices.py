@@ -9,8 +9,8 @@ from sqlalchemy import Connection
 from acemq._drivers.sql.packets import exceeded_packet_limit
 from acemq._util.inspection import implements
 from acemq.codec.formats import ENCRYPTED, media_type
+from acemq.core.claims.failure_notices import notice_headers
 from acemq.core.envelope import new_id
-from acemq.core.notices import notice_headers
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.patterns.outbox import Outbox

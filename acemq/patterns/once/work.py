@@ -14,7 +14,7 @@ from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.outbox import Outbox
 from acemq.stores import IdempotencyClaim, OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claim_sources import SourceProgress
+from acemq.stores.sql.claims.horizons import SourceProgress
 
 
 class Work(Protocol):

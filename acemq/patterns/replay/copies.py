@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 
 from acemq.core import headers as h
+from acemq.core.claims.replay_marks import doubt_of
 from acemq.core.clock import utc_timestamp
 from acemq.core.copies import copy_to
-from acemq.core.doubts import doubt_of
 from acemq.core.envelope import message_id_in, new_id, replayed_at, to_millis
 from acemq.core.headers import Headers, HeaderValue, replay_count
 from acemq.core.message import route_headers

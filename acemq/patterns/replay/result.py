@@ -6,7 +6,7 @@ from enum import StrEnum
 
 import msgspec
 
-from acemq.core.doubts import name_doubts
+from acemq.core.claims.replay_marks import name_doubts
 from acemq.errors import ReplayError
 
 

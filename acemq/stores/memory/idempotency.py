@@ -6,8 +6,8 @@ from datetime import timedelta
 import msgspec
 
 from acemq._util.checks import check_range
+from acemq.core.claims.claim_fingerprints import is_conflict
 from acemq.core.clock import Clock, check_duration
-from acemq.core.notes import is_conflict
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.memory.clock import DEFAULT_CLOCK

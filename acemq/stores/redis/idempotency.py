@@ -6,7 +6,7 @@ from hashlib import sha256
 from typing import Unpack
 
 from acemq._drivers.redis import Argument, LuaScript, ReplyLost
-from acemq.core.notes import is_note
+from acemq.core.claims.claim_fingerprints import is_note
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds

@@ -34,11 +34,11 @@ from acemq import (
     TopologyError,
     UnitOfWork,
 )
+from acemq.core.claims.claim_fingerprints import KeyKind
 from acemq.core.clock import sleep
-from acemq.core.notes import KeyKind
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered.held import fence, intake
-from acemq.stores.sql.claim_sources import arrival_of
+from acemq.stores.sql.claims.horizons import arrival_of
 from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile

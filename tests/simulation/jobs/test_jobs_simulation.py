@@ -165,7 +165,7 @@ def take_timeouts_for_failures(patch):
 
 
 def ignore_the_causes_of_errors(patch):
-    patch.setattr("acemq.core.doubt.error_chain", lambda error: [error])
+    patch.setattr("acemq.core.unknown_outcomes.error_chain", lambda error: [error])
 
 
 def look_back_only_a_second(patch):

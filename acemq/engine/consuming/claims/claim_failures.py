@@ -4,7 +4,7 @@ from collections import OrderedDict
 from contextvars import ContextVar
 from typing import Any, Literal
 
-from acemq.core.idempotency import IdempotencyStore
+from acemq.core.claims.idempotency import IdempotencyStore
 from acemq.core.message import Message
 from acemq.engine.consuming.environment import Environment
 from acemq.engine.telemetry import (

@@ -9,8 +9,8 @@ from datetime import timedelta
 from typing import Protocol, runtime_checkable
 
 from acemq._util.aio import run_in_driver_loop
+from acemq.core.claims.idempotency import MAX_STORE_CALL_SECONDS
 from acemq.core.clock import Clock
-from acemq.core.idempotency import MAX_STORE_CALL_SECONDS
 from acemq.core.lease_standby import LeaseStandby
 lazy from acemq.engine.consuming.claims.idempotency import HeldClaim
 

@@ -17,9 +17,8 @@ from acemq._util.inspection import implements
 from acemq.codec import Reader
 from acemq.codec.opaque import note_for
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import Timer, sleep
-from acemq.core.headers import DERIVED_FROM
-from acemq.core.idempotency import (
+from acemq.core.claims.claim_fingerprints import LEASED_BODY, KeyKind, doubt_about, plain_notes
+from acemq.core.claims.idempotency import (
     MAX_STORE_CALL_SECONDS,
     Fingerprint,
     Idempotency,
@@ -28,8 +27,9 @@ from acemq.core.idempotency import (
     claim_in,
     kind_of_key,
 )
+from acemq.core.clock import Timer, sleep
+from acemq.core.headers import DERIVED_FROM
 from acemq.core.message import Message
-from acemq.core.notes import LEASED_BODY, KeyKind, doubt_about, plain_notes
 from acemq.core.routes import is_result_of_step
 from acemq.engine.consuming.claims.claim_failures import ClaimFailures
 from acemq.engine.consuming.claims.claim_standby import ClaimStandby, RenewsClaimsApart

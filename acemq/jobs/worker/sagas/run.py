@@ -16,8 +16,8 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.doubt import leaves_doubt
 from acemq.core.reasons import contains_error
+from acemq.core.unknown_outcomes import leaves_doubt
 from acemq.engine.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.engine.telemetry.diagnostics import Level
 from acemq.errors import (

@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.doubt import leaves_doubt
 from acemq.core.retry import RetryPolicy
+from acemq.core.unknown_outcomes import leaves_doubt
 from acemq.errors import (
     FatalError,
 )

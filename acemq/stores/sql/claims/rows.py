@@ -7,10 +7,10 @@ from typing import Any, Literal
 import msgspec
 from sqlalchemy import Connection, Row
 
+from acemq.core.claims.claim_fingerprints import BODY, kind_of
 from acemq.core.envelope import from_millis
-from acemq.core.notes import BODY, kind_of
-from acemq.stores.sql.idempotency_statements import CONFIRMED, REFUSED, IdempotencyStatements
-from acemq.stores.sql.refusals import StoredRefusal
+from acemq.stores.sql.claims.refusals import StoredRefusal
+from acemq.stores.sql.claims.statements import CONFIRMED, REFUSED, IdempotencyStatements
 
 KEYS_PER_STATEMENT = 500
 

@@ -23,10 +23,10 @@ from sqlalchemy import Connection
 
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq.core import headers as h
+from acemq.core.claims.claim_fingerprints import KeyKind
+from acemq.core.claims.identity import MessageArrival
 from acemq.core.envelope import first_seen_in, to_millis
-from acemq.core.identity import MessageArrival
 from acemq.core.message import Message
-from acemq.core.notes import KeyKind
 
 MAX_WAIT = timedelta(days=30)
 GRACE_SHARE = 1 / 24

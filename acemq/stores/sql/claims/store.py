@@ -21,16 +21,18 @@ from acemq._drivers.sql.upgrades import upgrade_copies
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
+from acemq.core.claims.claim_fingerprints import is_conflict, is_note
+from acemq.core.claims.idempotency import RefusalAnswer
+from acemq.core.claims.identity import Action, Claimant, Ending, OnceRefusal, action_after_success
 from acemq.core.clock import Duration, check_duration
-from acemq.core.idempotency import RefusalAnswer
-from acemq.core.identity import Action, Claimant, Ending, OnceRefusal, action_after_success
-from acemq.core.notes import is_conflict, is_note
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
-from acemq.stores.sql.claim_rows import StoredClaim, read_claims
-from acemq.stores.sql.claim_sources import CLAIMS_PER_PURGE, GRACE_SHARE, SENT_NOW, SourcePurge
-from acemq.stores.sql.idempotency_statements import (
+from acemq.stores.sql.claims.horizons import CLAIMS_PER_PURGE, GRACE_SHARE, SENT_NOW, SourcePurge
+from acemq.stores.sql.claims.legacy import LegacyClaims
+from acemq.stores.sql.claims.refusals import OnceClaim, StoredRefusal, arrival_in, claimant_of
+from acemq.stores.sql.claims.rows import StoredClaim, read_claims
+from acemq.stores.sql.claims.statements import (
     CLAIMED,
     CONFIRMED,
     REFUSED,
@@ -39,12 +41,10 @@ from acemq.stores.sql.idempotency_statements import (
     Upsert,
     short_lock_waits,
 )
-from acemq.stores.sql.legacy_claims import LegacyClaims
-from acemq.stores.sql.refusals import OnceClaim, StoredRefusal, arrival_in, claimant_of
+from acemq.stores.sql.claims.tenants import TenantClaims
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
-from acemq.stores.sql.tenant_claims import TenantClaims
 
 _MILLISECOND = timedelta(milliseconds=1)
 _PURGE_BATCH_SIZE = 1_000

@@ -8,7 +8,7 @@ from enum import Enum, auto
 from functools import lru_cache
 from hashlib import sha256
 
-from acemq.core.doubts import OTHER_BODY, OTHER_QUEUE, Doubt
+from acemq.core.claims.replay_marks import OTHER_BODY, OTHER_QUEUE, Doubt
 from acemq.core.marks import without_marks
 
 BODY = b"\xacmq\x01"

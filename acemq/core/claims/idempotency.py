@@ -9,12 +9,12 @@ import msgspec
 
 from acemq._util.checks import check_switch
 from acemq._util.inspection import check_plain_function, implements
+from acemq.core.claims.claim_fingerprints import KeyKind
+from acemq.core.claims.identity import Claimant
 from acemq.core.clock import Duration, convert_durations
 from acemq.core.envelope import inherited_id
-from acemq.core.identity import Claimant
 from acemq.core.marks import without_marks
 from acemq.core.message import Message
-from acemq.core.notes import KeyKind
 from acemq.core.routes import visit_of
 from acemq.core.topology import MAX_NAME_BYTES, check_key
 from acemq.errors import ConfigurationError

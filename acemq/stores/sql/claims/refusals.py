@@ -10,13 +10,23 @@ import msgspec
 from msgspec.structs import asdict
 
 from acemq.codec.opaque import is_opaque, note_for
+from acemq.core.claims.claim_fingerprints import BODY, KeyKind
+from acemq.core.claims.idempotency import ClaimKey, IdempotencyClaim
+from acemq.core.claims.identity import (
+    Action,
+    Claimant,
+    Ending,
+    Later,
+    MessageArrival,
+    OnceRefusal,
+    Send,
+    action_for,
+    compare,
+)
 from acemq.core.envelope import message_id_in
-from acemq.core.idempotency import ClaimKey, IdempotencyClaim
-from acemq.core.identity import Action, Claimant, Ending, Later, MessageArrival, OnceRefusal, Send, action_for, compare
 from acemq.core.message import Message
-from acemq.core.notes import BODY, KeyKind
 from acemq.core.routes import is_result_of_step
-from acemq.stores.sql.claim_sources import arrival_of
+from acemq.stores.sql.claims.horizons import arrival_of
 
 
 class OnceClaim(IdempotencyClaim, frozen=True):

@@ -10,10 +10,10 @@ from hashlib import sha256
 import msgspec
 
 from acemq.core import headers as h
+from acemq.core.claims.claim_fingerprints import BODY, HASH_BYTES, PlainHashes, is_conflict, kind_of, plain_notes
 from acemq.core.envelope import Envelope, replayed_at, to_millis
 from acemq.core.headers import Headers
 from acemq.core.marks import without_marks
-from acemq.core.notes import BODY, HASH_BYTES, PlainHashes, is_conflict, kind_of, plain_notes
 from acemq.core.routes import is_result_of_step
 
 

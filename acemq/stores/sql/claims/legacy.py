@@ -14,7 +14,7 @@ from sqlalchemy.exc import IntegrityError, OperationalError
 from acemq._drivers.sql.errors import is_lock_timeout
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq.stores import ClaimKey, ReaderKey, StepKey
-from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short_lock_waits
+from acemq.stores.sql.claims.statements import IdempotencyStatements, short_lock_waits
 
 # The rows with these keys say until when such claims can matter. They never expire.
 _BY_ID = "acemq: claims by message id alone"

@@ -13,13 +13,13 @@ from sqlalchemy import ARRAY, BigInteger, Connection, LargeBinary, Table, Text, 
 
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
 from acemq.stores import hashed_key
-from acemq.stores.sql.claim_sources import MAX_WAIT, NO_SOURCE
+from acemq.stores.sql.claims.horizons import MAX_WAIT, NO_SOURCE
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
 
 CLAIMED = "CLAIMED"
 CONFIRMED = "CONFIRMED"
 REFUSED = "REFUSED"
-"""The `expires_at` of such a row is negative. See `acemq.stores.sql.refusals`."""
+"""The `expires_at` of such a row is negative. See `acemq.stores.sql.claims.refusals`."""
 _NEVER_EXPIRES = 2**53
 
 

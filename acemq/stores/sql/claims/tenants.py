@@ -5,8 +5,8 @@ A claim in a caller's transaction goes to the copy that the caller sees. So two 
 
 from sqlalchemy import Connection, Table, inspect
 
-from acemq.stores.sql.idempotency_statements import IdempotencyStatements
-from acemq.stores.sql.legacy_claims import LegacyClaims
+from acemq.stores.sql.claims.legacy import LegacyClaims
+from acemq.stores.sql.claims.statements import IdempotencyStatements
 from acemq.stores.sql.store_engine import StoreEngine
 
 
