@@ -31,7 +31,9 @@ INTERNAL = {
     "Consumer": "halts stage handler queues fetched_at stuck settler idempotency_guard handler_task_name "
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
     "wait_for_others waits hold_handlers_until held_reading registry_problem",
-    "DbIdempotencyStore": "read_claims check_same purge_source upgrade_on",
+    "DbIdempotencyStore": "read_claims check_same upgrade_on original_methods claim_message claim_request "
+    "claim_request_sync claim_new_on refuse refuse_on count_claims purge_routinely is_only_writer is_too_old "
+    "is_too_old_on",
     "DbOffsetStore": "upgrade_on",
     "DbSchemaRegistry": "upgrade_on",
     "DbOutboxStore": "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "

@@ -19,7 +19,6 @@ from acemq.errors import ConfigurationError, HandlerTypeError
 from acemq.jobs.worker.once.function import OnceInJobs
 from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.handler import once_handler
-from acemq.patterns.once.refusals import keeps_refusals
 from acemq.patterns.once.work import WorkSource
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
@@ -86,8 +85,6 @@ def work_source(
                 f"failures_to={failures_to!r} is a queue of failed messages, where a replay would run both the message "
                 "and its notice; name another queue"
             )
-        if not keeps_refusals(inbox):
-            raise ConfigurationError("failures_to= needs an inbox that stores refusals; pass a DbIdempotencyStore")
     named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
     if (alias := _django_alias(program, inbox, session)) is not None:
         return DjangoWorkSource(alias, inbox, partial(_outbox_in_django, program, alias, named), failures_to)

@@ -9,6 +9,9 @@ from typing import Any, Protocol
 class DirectCallWatcher(Protocol):
     """Is told of each call whose effect a rollback would leave, or a second attempt would have again."""
 
+    hops: Any
+    """The `HopOutbox` that takes what a handler forwards. `None`: the run is that of a step or task."""
+
     def before_send(self, options: Iterable[str]) -> None: ...
 
     def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 import sqlalchemy as sa
 from asgiref.sync import sync_to_async
+from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, connections
 
 from acemq._drivers.django import database_of, installed_app
@@ -24,8 +25,10 @@ from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
-from acemq.core.claims.idempotency import Lookup, RefusalAnswer
+from acemq.core.claims.arrivals import MAX_WAIT, MessageArrival, check_max_wait
+from acemq.core.claims.idempotency import RefusalAnswer
 from acemq.core.claims.identity import OnceRefusal
+from acemq.core.claims.requests import ClaimRequest, Lookup, OnceClaim
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord
@@ -33,9 +36,6 @@ from acemq.stores.held import HELD_TABLE
 from acemq.stores.memory import MemoryIdempotencyStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from acemq.stores.sql.held import DbHeldStore
-
-_HOUSEKEEPING = ("purge_periodically", "purge_source")
-"""Calls that a test leaves out. They would use its connection at any time, also while a handler waits for them."""
 
 
 def migrate_advice(alias: str) -> str:
@@ -68,8 +68,6 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
     async def _call(self, name: str, /, *args: object, **options: object) -> Any:
         if self._of_test is None:
             return await getattr(self.table_owner, name)(*args, **options)
-        if name in _HOUSEKEEPING:
-            return 0
         # In the thread of the handlers, the call cannot see the open transaction of one.
         method = getattr(self._of_test, name)
         return await sync_to_async(lambda: run_at_once(method(*args, **options)))()
@@ -79,7 +77,7 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
         """The store with connections of its own."""
         self.check_reachable()
         if self._own is None:
-            self._own = self._kind(self._url())
+            self._own = self._new_store(self._url())
         return self._own
 
     @property
@@ -129,6 +127,9 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
         finally:
             self._of_test = None
 
+    def _new_store(self, url: str) -> S:
+        return self._kind(url)
+
     def _store_of_test(self, connection: object, clock: Clock) -> object:
         return self._kind(engine_on(connection))
 
@@ -158,36 +159,61 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
 
 class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     name = "acemq_idempotency"
-    finds_legacy_claims = DbIdempotencyStore.finds_legacy_claims
 
     def __init__(self, alias: str) -> None:
         super().__init__(alias, DbIdempotencyStore)
+        self.max_wait = check_max_wait(getattr(settings, "ACEMQ_MAX_WAIT", MAX_WAIT), "ACEMQ_MAX_WAIT")
+
+    def _new_store(self, url: str) -> DbIdempotencyStore:
+        return DbIdempotencyStore(url, max_wait=self.max_wait)
+
+    async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> Any:
+        return await self._call("claim", key, lease=lease, fingerprint=fingerprint)
+
+    @property
+    def original_methods(self) -> tuple[object, ...]:
+        """The store of a test is in memory, and has only `claim`."""
+        return (DjangoInbox.claim,) if self._of_test is None else ()
 
     def claim_within_sync(self, key: str, within: Any, /, **options: Any) -> IdempotencyClaim:
         return self._writer.claim_within_sync(key, within, **options)
 
-    def claim_new_on(self, *args: Any) -> dict[str, IdempotencyClaim]:
+    def claim_request_sync(self, *args: Any) -> OnceClaim:
+        return self._writer.claim_request_sync(*args)
+
+    def claim_new_on(self, *args: Any) -> dict[str, OnceClaim]:
         return self._writer.claim_new_on(*args)
+
+    def count_claims(self, claims: int, /) -> bool:
+        """A test makes no purge, which would use its connection at any time, also while a handler waits for it."""
+        return not is_testing() and self.table_owner.count_claims(claims)
+
+    @property
+    def is_only_writer(self) -> bool:
+        return is_testing() or self._writer.is_only_writer
+
+    def is_too_old_on(self, arrival: MessageArrival, schema: str | None, connection: sa.Connection, /) -> bool:
+        return self._writer.is_too_old_on(arrival, schema, connection)
 
     def refuse_on(self, *args: Any) -> RefusalAnswer:
         return self._writer.refuse_on(*args)
 
     async def refuse(
         self,
-        key: str,
+        request: ClaimRequest,
         refusal: OnceRefusal,
         retention: timedelta,
-        undone: IdempotencyClaim | None = None,
+        undone: OnceClaim | None = None,
         also: Callable[[sa.Connection], None] | None = None,
         /,
     ) -> RefusalAnswer:
         if self._of_test is None:
-            return await self.table_owner.refuse(key, refusal, retention, undone, also)
+            return await self.table_owner.refuse(request, refusal, retention, undone, also)
         if refusal.how == "undecodable":
             return "remembered"  # Such a message is parked on its arrival, when the test may be using the connection.
 
         def refuse_in_test() -> RefusalAnswer:
-            return self.refuse_on(borrow(driver_connection(self.alias)), key, refusal, retention, undone, also)
+            return self.refuse_on(borrow(driver_connection(self.alias)), request, refusal, retention, undone, also)
 
         return await sync_to_async(refuse_in_test)()
 

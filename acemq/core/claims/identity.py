@@ -65,15 +65,6 @@ def action_for(later: Later, *, after: Ending) -> Action:
     return _ROWS[later][_COLUMNS.index(after)]
 
 
-class MessageArrival(msgspec.Struct, frozen=True):
-    """The facts by which the claim of a message outlasts the wait of its duplicates."""
-
-    source: int
-    """A hash of its queue, partition or reader."""
-    sent_at: int
-    """Milliseconds of the epoch."""
-
-
 class Claimant(msgspec.Struct, frozen=True):
     """The message for which `once` claims a key."""
 
@@ -84,7 +75,6 @@ class Claimant(msgspec.Struct, frozen=True):
     headers: Headers
     note: bytes | None
     """What its claim keeps of it. `None`: each later message with its key is a duplicate."""
-    arrival: MessageArrival | None = None
     plain_hashes: PlainHashes | None = None
     """Only a message of a consumer with encryption or claim checks has them."""
 

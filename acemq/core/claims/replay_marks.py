@@ -7,7 +7,7 @@ from collections.abc import Mapping
 import msgspec
 
 from acemq.core import headers as h
-from acemq.core.headers import Headers
+from acemq.core.headers import Headers, HeaderValue
 
 NOTICE = "notice"
 """Its failure is final, and has had a notice. The detail is the queue of that notice."""
@@ -15,6 +15,8 @@ OTHER_BODY = "body"
 """A message with its id and another body was handled. The detail is the note of its own body."""
 OTHER_QUEUE = "queue"
 """Another queue or reader has handled its key."""
+TOO_OLD = "age"
+"""Its queue has deleted claims that could have counted for it. The detail is the reader of a stream."""
 
 _FORCED_IDS = uuid.UUID("0b5f6a52-3c1d-4f0e-8a77-5d2e9c41b6f8")
 """Namespace of the ids of forced messages. With another one, two versions would give one message two ids."""
@@ -23,6 +25,7 @@ _REASONS = {
     NOTICE: "the failure was announced to {}, and that notice may have cancelled the work",
     OTHER_BODY: "a message with this id and another body was handled, so the work may be done",
     OTHER_QUEUE: "another queue or reader has handled this key, so the work may be done",
+    TOO_OLD: "it is older than the claims that its queue still has, so the work may be done",
 }
 _ADVICE = {
     OTHER_BODY: (
@@ -32,6 +35,10 @@ _ADVICE = {
     OTHER_QUEUE: (
         "If each is to do its own work, put the queue into key=, and replay it with force. If they share their keys on "
         "purpose, pass shared=True beside key=, and purge it"
+    ),
+    TOO_OLD: (
+        "If the work is done, purge or skip it. Otherwise replay or resume it with force. To let messages wait longer, "
+        "raise max_wait of the inbox"
     ),
 }
 
@@ -58,6 +65,12 @@ class Doubt(msgspec.Struct, frozen=True):
     def forced_id(self, id: str) -> str:
         """Other work needs an id of its own. It is derived, so that the duplicates of that work still run once."""
         return str(uuid.uuid5(_FORCED_IDS, json.dumps([id, self.detail]))) if self.kind == OTHER_BODY else id
+
+    def forced_headers(self, forced_at: int) -> dict[str, HeaderValue]:
+        """Return the headers by which the age of a forced message counts from this time. Other doubts have none."""
+        if self.kind != TOO_OLD:
+            return {}
+        return {h.FORCED_AT: forced_at, h.FORCED_FOR: self.detail} if self.detail else {h.FORCED_AT: forced_at}
 
 
 def doubt_of(headers: Headers) -> Doubt | None:

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from acemq.core.claims.idempotency import claim_key
+from acemq.core.claims.keys import claim_key
 from acemq.ops.base.sources import SourceStatus
 from acemq.ops.explain.headings import heading_of, tally_of
 from acemq.ops.explain.history import Event, Explanation, SourceResult

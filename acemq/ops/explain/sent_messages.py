@@ -8,7 +8,7 @@ from typing import Literal
 
 import msgspec
 
-from acemq.core.claims.idempotency import claim_key
+from acemq.core.claims.keys import claim_key
 from acemq.core.routes import RoutingSlip, Slip, addresses_of, name_of_visit, readable_slip
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.receivers import Receivers

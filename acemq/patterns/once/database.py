@@ -1,7 +1,6 @@
 """Chooses the session of a run, and finds the inbox and the outbox in the database of that session."""
 
-from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import cast
 
@@ -18,7 +17,6 @@ from acemq.patterns.once.session_work import SessionWork
 from acemq.patterns.once.work import check_inbox
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claims.horizons import SourceProgress
 
 
 class OnceDatabase:
@@ -46,9 +44,6 @@ class OnceDatabase:
             inbox.check_same(bind.engine, "session= is on")
         self.inbox, self._given_sessions, self._outbox_on = inbox, sessions, outbox_on
         self._inboxes_of_tenants: dict[object, DbIdempotencyStore] = {}
-        self.progress: Mapping[DbIdempotencyStore, SourceProgress] = defaultdict(SourceProgress)
-        self.files_to_purge: list[DbIdempotencyStore] = []
-        """Inboxes on SQLite, once for each claim that no purge has counted yet."""
 
     @cached_property
     def _sessions(self) -> async_sessionmaker[AsyncSession] | None:
@@ -123,7 +118,7 @@ class OnceDatabase:
         identity = database_identity(engine)
         if identity not in self._inboxes_of_tenants:
             source = AsyncEngine(engine) if isinstance(session, AsyncSession) else engine
-            made = DbIdempotencyStore(source, inbox.name, schema=inbox.location.schema)
+            made = DbIdempotencyStore(source, inbox.name, schema=inbox.location.schema, max_wait=inbox.max_wait)
             self._inboxes_of_tenants[identity] = made
         return self._inboxes_of_tenants[identity]
 

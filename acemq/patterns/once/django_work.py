@@ -1,27 +1,27 @@
 """The transaction of a run in Django: one `atomic()` block, on the connection of the handler's thread."""
 
 import logging
-from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
 from typing import Any, Self
 
 from django.db import DatabaseError, Error, connections, transaction
+from msgspec.structs import replace
 from sqlalchemy import Connection
 
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.watch.statements import NO_MARK
+from acemq.core.claims.requests import ClaimRequest, OnceClaim
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.outages import is_connection_lost
 from acemq.patterns.once.work import check_inbox, mark_behind_pooler
 from acemq.patterns.outbox import Outbox
-from acemq.stores import IdempotencyClaim, OutboxRecord
+from acemq.stores import OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claims.horizons import SourceProgress
 
 log = logging.getLogger("acemq")
 
@@ -41,8 +41,6 @@ class DjangoWorkSource:
         self._alias, self.inbox = alias, inbox
         self._find_outbox = find_outbox
         self.django_alias: str | None = alias
-        self.progress: Mapping[DbIdempotencyStore, SourceProgress] = defaultdict(SourceProgress)
-        self.files_to_purge: list[DbIdempotencyStore] = []
 
     def check_function(self, function: OnceFunction) -> None:
         if function.is_async:
@@ -117,22 +115,21 @@ class DjangoWork:
     async def run_sync[T](self, call: Callable[[Any], T]) -> T:
         return call(self._database)
 
-    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+    async def claim(self, request: ClaimRequest, retention: timedelta) -> OnceClaim:
         self._check_autocommit()
         watch = watches.get(self._alias)
-        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
+        claiming = nullcontext(NO_MARK) if watch is None else watch.claiming(watch.state_of(self._database.connection))
+        with claiming as mark:
             self._open_block()
-            claim = self.inbox.claim_within_sync(key, self._database.connection, retention=retention)
+            claim = self.inbox.claim_request_sync(replace(request, mark=mark), self._database.connection, retention)
         if watch is not None and claim.answer == "in_progress":
             watch.note_held_claim()
         return claim
 
-    async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
-        if not hasattr(self.inbox, "claim_new_on"):  # A program may have an inbox of its own.
-            return {}
+    async def claim_new(self, requests: Sequence[ClaimRequest], retention: timedelta) -> dict[str, OnceClaim]:
         watch = watches.get(self._alias)
         with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
-            return self.inbox.claim_new_on(borrow(self._database.connection), keys, retention)
+            return self.inbox.claim_new_on(borrow(self._database.connection), requests, retention)
 
     async def on_connection[T](self, call: Callable[[Connection], T]) -> T:
         watch = watches.get(self._alias)

@@ -1,4 +1,4 @@
-"""The keys under which `once` claims a message."""
+"""The requests with which `once` claims a message."""
 
 from collections.abc import Callable
 from typing import Any
@@ -6,23 +6,23 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.claims.claim_fingerprints import KeyKind
-from acemq.core.claims.idempotency import check_claim_key
-from acemq.core.envelope import inherited_id
+from acemq.codec.opaque import note_for
+from acemq.core.claims.arrivals import MessageArrival
+from acemq.core.claims.claim_fingerprints import BODY, KeyKind
+from acemq.core.claims.identity import Claimant
+from acemq.core.claims.keys import KeyFunction, key_forms
+from acemq.core.claims.requests import ClaimRequest
+from acemq.core.envelope import inherited_id, message_id_in
 from acemq.core.message import Message
 from acemq.engine.telemetry import text_of
 from acemq.errors import FatalError
-from acemq.stores.sql.claims.refusals import claimant_for, with_claimant
 
-type KeyFunction = Callable[[Message[Any]], str]
 type RunKeyFunction = Callable[[Message[Any]], str | None]
 
 
 class MessageKeys(msgspec.Struct, frozen=True):
     key: KeyFunction
     kind: KeyKind
-    has_claimants: bool
-    """False for an inbox of the program's own, which keeps neither refusals nor notes."""
     inherits_id: bool = False
     """Whether the key is `queue_and_inherited_id`. The duplicates of a refused input are then refused, too."""
     run_key: RunKeyFunction | None = None
@@ -33,18 +33,22 @@ class MessageKeys(msgspec.Struct, frozen=True):
         """Whether the key comes from the id of the message, and not from `key=`."""
         return self.kind is KeyKind.DEFAULT
 
-    def of(self, message: Message[Any]) -> list[str]:
-        """Return the keys of a message. It is a duplicate if any of them is."""
+    def requests_of(self, message: Message[Any]) -> list[ClaimRequest]:
+        """Return a request for each key of a message. It is a duplicate if any of them is."""
         try:
-            key = check_claim_key(self.key(message))
+            key, legacy = key_forms(self.key, message)
             run_key = None if self.run_key is None else self.run_key(message)
         except Exception as error:  # a later attempt would fail in the same way
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
-        if not self.has_claimants:
-            return [key] if run_key is None else [run_key, key]
-        claimant = claimant_for(message, self.kind)
-        if self.inherits_id:
-            claimant = replace(claimant, id=inherited_id(message.wire_headers) or claimant.id)
+        arrival, claimant = MessageArrival.of(message, self.kind), self._claimant_for(message)
+        request = ClaimRequest(key, legacy, arrival, claimant)
         if run_key is None:
-            return [with_claimant(key, claimant)]
-        return [with_claimant(run_key, replace(claimant, id=run_key)), with_claimant(key, claimant)]
+            return [request]
+        return [ClaimRequest(run_key, None, arrival, replace(claimant, id=run_key)), request]
+
+    def _claimant_for(self, message: Message[Any]) -> Claimant:
+        delivery = message.delivery
+        inherited = inherited_id(delivery.headers) if self.inherits_id else None
+        id = inherited or message_id_in(delivery.headers, delivery.message_id) or ""
+        note = note_for(message, self.kind, BODY)
+        return Claimant(message.declared_queue, id, delivery.body, delivery.headers, note, message.plain_hashes)

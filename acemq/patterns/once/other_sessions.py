@@ -40,6 +40,7 @@ class OtherSessions:
         self._handler = handler
         self.claimed_by_id: Sequence[Message[Any]] = ()
         """The messages of the run, if they have the default key."""
+        self.hops: object = None
         self.owner: object = None
         """The session or Django's connection that makes the claim."""
         self._claim: Connection | None = None

@@ -1,20 +1,21 @@
 """What a run needs of its transaction. `session_work.py` and `django_work.py` implement it."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any, Protocol, Self
 
 from sqlalchemy import Connection, text
 
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION, ClaimMark
+from acemq._util.inspection import implements
+from acemq.core.claims.requests import ClaimRequest, OnceClaim
 from acemq.errors import ConfigurationError
 from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.unit import UnitOfWork
 from acemq.patterns.outbox import Outbox
-from acemq.stores import IdempotencyClaim, OutboxRecord
+from acemq.stores import OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claims.horizons import SourceProgress
 
 
 class Work(Protocol):
@@ -37,11 +38,11 @@ class Work(Protocol):
         """Make a call with the synchronous session, or with Django's connection."""
         ...
 
-    async def claim(self, key: str, retention: timedelta) -> IdempotencyClaim:
+    async def claim(self, request: ClaimRequest, retention: timedelta) -> OnceClaim:
         """Claim a key. The first claim begins the transaction."""
         ...
 
-    async def claim_new(self, keys: Sequence[str], retention: timedelta) -> dict[str, IdempotencyClaim]:
+    async def claim_new(self, requests: Sequence[ClaimRequest], retention: timedelta) -> dict[str, OnceClaim]:
         """Claim further keys in one statement. Those that the result lacks are left to `claim`."""
         ...
 
@@ -87,9 +88,6 @@ class WorkSource(Protocol):
     django_alias: str | None
     failures_to: str | None
     """The queue that gets a notice of each final failure of a message."""
-    files_to_purge: list[DbIdempotencyStore]
-    progress: Mapping[DbIdempotencyStore, SourceProgress]
-    """It has an entry for any inbox."""
 
     def check_function(self, function: OnceFunction) -> None:
         """Refuse a function that cannot write in the transactions of this database."""
@@ -109,7 +107,19 @@ def mark_behind_pooler(connection: Connection, mark: ClaimMark) -> None:
 
 
 def check_inbox(inbox: object) -> None:
-    if not hasattr(inbox, "claim_within"):
-        raise ConfigurationError(
-            f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
-        )
+    """Refuse another store, and one whose own `claim_within` would be passed over."""
+    name = type(inbox).__name__
+    if not implements(inbox, _Inbox):
+        raise ConfigurationError(f"inbox={name} cannot claim in a transaction; pass a DbIdempotencyStore")
+    for method in ("claim_within", "claim_within_sync"):
+        if isinstance(inbox, DbIdempotencyStore) and getattr(type(inbox), method) is not getattr(
+            DbIdempotencyStore, method
+        ):
+            raise ConfigurationError(
+                f"inbox={name} replaces {method}, which once() does not call; remove that method. To change the key "
+                "of a claim, pass key="
+            )
+
+
+class _Inbox(Protocol):
+    def count_claims(self, claims: int, /) -> bool: ...

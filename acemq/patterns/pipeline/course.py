@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from acemq.core import headers as h
+from acemq.core.claims.keys import KeyForms, LegacyForm, LegacyKey, claim_key
 from acemq.core.envelope import Envelope, new_id
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
@@ -26,7 +27,6 @@ from acemq.core.routes import (
 )
 from acemq.core.topology import MAX_NAME_BYTES
 from acemq.errors import RouteError
-from acemq.stores import StepKey, claim_key
 
 _MAX_STOPS = 1_000
 """Longest run, as a routing slip may name the same step again and again."""
@@ -83,13 +83,13 @@ class Course(msgspec.Struct, frozen=True):
         _check_length(slip)
         return Arrival(slip, in_next_lap(envelope) if slip.position < position else envelope)
 
-    def claim_key(self, message: Message[Any], step: str, identity: str) -> str:
+    def claim_key(self, message: Message[Any], step: str, identity: str) -> KeyForms:
         """Return the idempotency key of one stop of one run. `identity`: the id of the message, or the user's key."""
         arrival = self.arrival(message, step)
         queue = self.queue_of(step)
         if visit := name_of_visit(self._stops_on(arrival.slip), arrival.slip.position, arrival.envelope.carried):
-            return claim_key(queue + visit, identity)
-        return StepKey(claim_key(queue, identity), claim_key(step, identity))
+            return claim_key(queue + visit, identity), None
+        return claim_key(queue, identity), LegacyKey(LegacyForm.STEP, claim_key(step, identity))
 
     def run_key(self, message: Message[Any], step: str, own_steps: Container[str]) -> str | None:
         """Return a key by run and position, if another library may have given the message a new id on its way.

@@ -56,6 +56,7 @@ def build_replay_copy(
     id = message_id_in(delivery.headers, delivery.message_id) or new_id()
     if (doubt := doubt_of(delivery.headers)) is not None:
         id = headers[h.ID] = doubt.forced_id(id)
+        headers |= doubt.forced_headers(to_millis(now))
     return copy_to(target, delivery, headers, id)
 
 

@@ -117,20 +117,26 @@ class StoreEngine:
             return await self._run_on(self.engine, work, isolation)
         return await self._gate.run(lambda: self._run_on(self.engine, work, isolation))
 
-    async def run_urgently[R](self, work: Work[R]) -> R:
+    async def run_urgently[R](self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
         """Run the work, in a spare pool if the engine's has no idle connection. Handlers may be holding them all."""
         pool = self.sync_engine.pool
         if not isinstance(pool, QueuePool) or pool.checkedin() or not pool.checkedout():
-            return await self.run(work)
+            return await self.run(work, isolation)
         if not self._spare_users:
             self._spare = with_own_pool(self.engine)
         self._spare_users += 1
         try:
-            return await self._run_on(self._spare, work)
+            return await self._run_on(self._spare, work, isolation)
         finally:
             self._spare_users -= 1
             if not self._spare_users:
                 await drop_idle(self._spare)
+
+    async def run_beside[R](self, work: Work[R]) -> R:
+        """Run frequent work for a handler that has a connection. The pool keeps a second one, if it has room for it."""
+        pool = self.sync_engine.pool
+        has_room = self.engine is not self._given or (isinstance(pool, QueuePool) and pool.checkedout() < pool.size())
+        return await (self.run(work) if has_room else self.run_urgently(work))
 
     async def run_apart[R](self, work: Work[R]) -> R:
         """Run the work on a new connection, in any event loop."""

@@ -11,7 +11,6 @@ can be orphans.
 
 from collections.abc import Set
 from contextlib import closing
-from contextvars import ContextVar
 from typing import Any, NamedTuple
 
 HEARTBEAT_SECONDS = 20
@@ -39,7 +38,6 @@ class ClaimMark(NamedTuple):
 
 
 NO_MARK = ClaimMark()
-CLAIM_MARK = ContextVar("acemq claim mark", default=NO_MARK)
 
 
 def execute(connection: Any, statement: str) -> list[Any]:

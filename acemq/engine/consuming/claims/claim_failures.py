@@ -1,7 +1,6 @@
 """Troubles with claims: failures of the store, and long waits. They use up no attempt."""
 
 from collections import OrderedDict
-from contextvars import ContextVar
 from typing import Any, Literal
 
 from acemq.core.claims.idempotency import IdempotencyStore
@@ -124,7 +123,3 @@ class ClaimFailures:
         if longest < _LONG_WAIT_SECONDS:
             return None
         return f"a message has waited {longest:.0f} s for an idempotency claim that another transaction has"
-
-
-CURRENT_CLAIM_FAILURES: ContextVar[ClaimFailures | None] = ContextVar("acemq_claim_failures", default=None)
-"""The claim failures of the consumer in whose handler the code runs."""

@@ -17,16 +17,12 @@ from acemq._util.inspection import implements
 from acemq.codec import Reader
 from acemq.codec.opaque import note_for
 from acemq.core.ack import Ack, Verdict
+from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import LEASED_BODY, KeyKind, doubt_about, plain_notes
-from acemq.core.claims.idempotency import (
-    MAX_STORE_CALL_SECONDS,
-    Fingerprint,
-    Idempotency,
-    IdempotencyClaim,
-    check_claim_key,
-    claim_in,
-    kind_of_key,
-)
+from acemq.core.claims.idempotency import MAX_STORE_CALL_SECONDS, Fingerprint, Idempotency, IdempotencyClaim
+from acemq.core.claims.keys import key_forms, kind_of_key
+from acemq.core.claims.replay_marks import TOO_OLD, Doubt
+from acemq.core.claims.requests import ClaimRequest, TooOld, claim_in
 from acemq.core.clock import Timer, sleep
 from acemq.core.headers import DERIVED_FROM
 from acemq.core.message import Message
@@ -88,7 +84,7 @@ class IdempotencyGuard:
         """Claim a message. Return the claim, or the decision about a message whose handler must not run."""
         given = self._options
         try:
-            key = check_claim_key(given.key(message))
+            key, legacy = key_forms(given.key, message)
             note = self._note_for(message) if given.fingerprint is None else None
             fingerprint = note if given.fingerprint is None else await self._fingerprint(message, given.fingerprint)
         except PayloadStoreError as error:
@@ -99,9 +95,10 @@ class IdempotencyGuard:
         if DERIVED_FROM in message.delivery.headers and self._key_kind is KeyKind.DEFAULT:
             self._failures.add_derived(message)
         lease_until = self._clock.monotonic() + given.lease.total_seconds()
+        request = ClaimRequest(key, legacy, MessageArrival.of(message, self._key_kind))
         self._failures.unanswered += 1
         try:
-            claim = await self._claim_by_any_note(message, key, fingerprint, lease_until)
+            claim = await self._claim_by_any_note(message, request, fingerprint, lease_until)
         except IdempotencyConflictError as error:
             self._failures.clear()
             return give_up(Case.FATAL, error) if note is None else park_in_doubt(doubt_about(note))
@@ -112,6 +109,8 @@ class IdempotencyGuard:
         finally:
             self._failures.unanswered -= 1
         self._failures.clear()
+        if isinstance(claim, TooOld):
+            return park_in_doubt(Doubt(TOO_OLD, message.reader))
         self._count(message, claim.answer)
         match claim.answer:
             case "claimed":
@@ -133,16 +132,16 @@ class IdempotencyGuard:
         return note_for(message, self._key_kind, LEASED_BODY)
 
     async def _claim_by_any_note(
-        self, message: Message[Any], key: str, fingerprint: bytes | None, lease_until: float
+        self, message: Message[Any], request: ClaimRequest, fingerprint: bytes | None, lease_until: float
     ) -> IdempotencyClaim:
         """The handled message may have the same plain body, in a note by another key of the keyring."""
         try:
-            return await self._claim(message, key, fingerprint, lease_until)
+            return await self._claim(message, request, fingerprint, lease_until)
         except IdempotencyConflictError:
             if self._options.fingerprint is None and self._key_kind is KeyKind.DEFAULT:
                 for note in islice(plain_notes(message.plain_hashes, LEASED_BODY), 1, None):
                     with suppress(IdempotencyConflictError):
-                        return await self._claim(message, key, note, lease_until)
+                        return await self._claim(message, request, note, lease_until)
             raise
 
     async def _fingerprint(self, message: Message[Any], fingerprint: Callable[[Message[Any]], bytes]) -> bytes:
@@ -155,16 +154,16 @@ class IdempotencyGuard:
         return Fingerprint(fingerprint(unwrapped), travelled)
 
     async def _claim(
-        self, message: Message[Any], key: str, fingerprint: bytes | None, lease_until: float
+        self, message: Message[Any], request: ClaimRequest, fingerprint: bytes | None, lease_until: float
     ) -> IdempotencyClaim:
-        claiming = self._tasks.start(claim_in(self._store, key, lease=self._options.lease, fingerprint=fingerprint))
+        claiming = self._tasks.start(claim_in(self._store, request, lease=self._options.lease, fingerprint=fingerprint))
         try:
             return await _result_within(claiming, self._options.lease.total_seconds())
         except asyncio.CancelledError, TimeoutError:
 
             def let_go(made: asyncio.Task[IdempotencyClaim]) -> None:
                 if not made.cancelled() and made.exception() is None and made.result().answer == "claimed":
-                    self._tasks.start(self._release(HeldClaim(message, key, made.result().token, lease_until)))
+                    self._tasks.start(self._release(HeldClaim(message, request.key, made.result().token, lease_until)))
 
             claiming.add_done_callback(let_go)
             raise

@@ -20,7 +20,6 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
 from acemq.core.time_limit import HandlerTimeLimit
-from acemq.engine.consuming.claims.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFailures
 from acemq.engine.consuming.environment import Environment
 from acemq.engine.consuming.handling.handler import CURRENT_CALL, HandlerCall
 from acemq.engine.consuming.handling.interceptors import ConsumeChain, ConsumerInterceptors
@@ -58,7 +57,7 @@ class HandlerRunner:
         """Messages whose handlers still run at twice their time limit."""
         self.waits = WaitReasons(_message_in_work)
         self.interceptors = interceptors
-        self.claim_failures = ClaimFailures(env)
+        self.claim_failures = call.claim_failures
         self._call = call
         self._call_limited: Callable[[Any], Awaitable[object]] = (
             # Calling the bound method takes half as long as calling the object.
@@ -89,7 +88,6 @@ class HandlerRunner:
         self._context.run(IN_BATCH.set, None)
         self._context.run(CURRENT_WAITS.set, self.waits)
         self._context.run(CURRENT_CALL.set, self._call)
-        self._context.run(CURRENT_CLAIM_FAILURES.set, self.claim_failures)
 
     def create_task[T](self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
         """Start a task in a copy of the consumer's context."""

@@ -13,12 +13,16 @@ from sqlalchemy.exc import IntegrityError, OperationalError
 
 from acemq._drivers.sql.errors import is_lock_timeout
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq.stores import ClaimKey, ReaderKey, StepKey
+from acemq.core.claims.keys import LegacyForm, LegacyKey
 from acemq.stores.sql.claims.statements import IdempotencyStatements, short_lock_waits
 
 # The rows with these keys say until when such claims can matter. They never expire.
 _BY_ID = "acemq: claims by message id alone"
-_MARKERS = {StepKey: "acemq: claims by step alone", ReaderKey: "acemq: claims by stream alone", ClaimKey: _BY_ID}
+_MARKERS = {
+    LegacyForm.STEP: "acemq: claims by step alone",
+    LegacyForm.STREAM: "acemq: claims by stream alone",
+    LegacyForm.ID: _BY_ID,
+}
 
 
 class LegacyClaims:
@@ -36,16 +40,16 @@ class LegacyClaims:
         for marker in _MARKERS.values():
             self._look_up(connection, marker, is_callers=False)
 
-    def legacy_key(self, connection: Connection, key: str) -> str | None:
+    def legacy_key(self, connection: Connection, legacy: LegacyKey | None) -> str | None:
         """Return the legacy form of a key, or `None` once no claim can have it."""
-        if not isinstance(key, ClaimKey) or not key.legacy:
+        if legacy is None:
             return None
-        marker = _MARKERS[type(key)]
+        marker = _MARKERS[legacy.form]
         # Without the first marker, this claim would make a new table look old to the handlers of queues.
         for each in dict.fromkeys((_BY_ID, marker)):
             if each not in self._relevant_until:
                 self._look_up(connection, each, is_callers=True)
-        return key.legacy if time.monotonic() < self._relevant_until.get(marker, -inf) else None
+        return legacy.key if time.monotonic() < self._relevant_until.get(marker, -inf) else None
 
     def _look_up(self, connection: Connection, marker: str, *, is_callers: bool) -> None:
         """Learn until when legacy claims can matter, and write the marker if it is missing."""

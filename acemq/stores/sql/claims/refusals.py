@@ -4,44 +4,21 @@ A refusal takes the row of the message's claim. So a duplicate meets it in the s
 good message needs no further one. The row has the state `REFUSED`, and its `expires_at` is the negative of its end.
 """
 
-from typing import Any
-
 import msgspec
 from msgspec.structs import asdict
 
-from acemq.codec.opaque import is_opaque, note_for
-from acemq.core.claims.claim_fingerprints import BODY, KeyKind
-from acemq.core.claims.idempotency import ClaimKey, IdempotencyClaim
+from acemq.codec.opaque import is_opaque
 from acemq.core.claims.identity import (
     Action,
     Claimant,
     Ending,
     Later,
-    MessageArrival,
     OnceRefusal,
     Send,
     action_for,
     compare,
 )
-from acemq.core.envelope import message_id_in
-from acemq.core.message import Message
 from acemq.core.routes import is_result_of_step
-from acemq.stores.sql.claims.horizons import arrival_of
-
-
-class OnceClaim(IdempotencyClaim, frozen=True):
-    """The answer for a key with a claimant, where that says more than an `IdempotencyClaim`."""
-
-    refusal: OnceRefusal | None = None
-    """The refusal that holds for the claimant."""
-    note: bytes | None = None
-    """The `Claimant.note` of the message that was handled under this key."""
-    schema: str | None = None
-    """The schema of the tenant whose table has the claim."""
-    has_found_nothing: bool = False
-    """Whether the `Lookup` of the key was made, and has given NULL."""
-    is_sent_again: bool = False
-    """Whether the claim has replaced the refusal of an earlier send with this id. A replay does not count."""
 
 
 class StoredRefusal(msgspec.Struct, frozen=True, array_like=True):
@@ -105,26 +82,3 @@ class StoredRefusal(msgspec.Struct, frozen=True, array_like=True):
 def _may_vary(claimant: Claimant) -> bool:
     """A step that runs a second time keeps the envelope, but encrypts its result anew, or computes another one."""
     return is_opaque(claimant.body) or is_result_of_step(claimant.headers)
-
-
-def claimant_for(message: Message[Any], key_kind: KeyKind) -> Claimant:
-    delivery = message.delivery
-    id = message_id_in(delivery.headers, delivery.message_id) or ""
-    note = note_for(message, key_kind, BODY)
-    arrival = arrival_of(message, key_kind)
-    return Claimant(message.declared_queue, id, delivery.body, delivery.headers, note, arrival, message.plain_hashes)
-
-
-def with_claimant(key: str, claimant: Claimant | None) -> ClaimKey:
-    """Return the key in the form whose claim respects a refusal of this message."""
-    marked = type(key)(key, key.legacy) if isinstance(key, ClaimKey) else ClaimKey(key, "")
-    marked.claimant = claimant
-    return marked
-
-
-def claimant_of(key: str) -> Claimant | None:
-    return key.claimant if isinstance(key, ClaimKey) else None
-
-
-def arrival_in(key: str) -> MessageArrival | None:
-    return key.claimant.arrival if isinstance(key, ClaimKey) and key.claimant is not None else None

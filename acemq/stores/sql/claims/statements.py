@@ -4,16 +4,15 @@ import codecs
 import re
 from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from datetime import timedelta
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 import msgspec
 from sqlalchemy import ARRAY, BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
 
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
 from acemq.stores import hashed_key
-from acemq.stores.sql.claims.horizons import MAX_WAIT, NO_SOURCE
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
 
 CLAIMED = "CLAIMED"
@@ -31,17 +30,11 @@ class Upsert(msgspec.Struct, frozen=True):
     update: TextClause | None = None
 
 
-class Purge(msgspec.Struct, frozen=True):
-    """The statements for one kind of rows that are no longer needed."""
-
-    find: TextClause
-    """Returns a row if there is any. On SQLite, even a purge that deletes nothing would wait for all handlers."""
-    delete: TextClause
-
-
 class IdempotencyStatements:
     def __init__(self, table: Table, database: StoreEngine, schema: str | None = None) -> None:
         self.schema = schema
+        self.lock_of = partial(stable_hash, table.fullname)
+        """Returns the advisory lock of a key on PostgreSQL."""
         self.kind = kind = database.kind
         self._encoding: str | None = None
         """Encoding of the PostgreSQL database; read when the first key is not ASCII."""
@@ -72,9 +65,6 @@ class IdempotencyStatements:
             """A lease ends by the clock. Any other claim counts for each message that was sent before its end."""
             return f"ABS({row}expires_at) > CASE WHEN {row}state = '{CLAIMED}' THEN {now} ELSE {sent} END"
 
-        def next_source(row: str = "") -> str:
-            return f"CASE WHEN {row}state = '{REFUSED}' THEN {NO_SOURCE} ELSE :source END"
-
         # The token is never below the time, so that it grows even if the row was purged.
         larger = "MAX" if kind == "sqlite" else "GREATEST"
         known = "token" if kind == "mysql" else "c.token"
@@ -87,8 +77,7 @@ class IdempotencyStatements:
                 return Upsert(
                     sql(f"INSERT INTO {t} {values}"),
                     sql(
-                        # MySQL assigns from left to right, so the source comes before the state.
-                        f"UPDATE {t} SET source = {next_source()}, state = :state, token = {next_token}, "
+                        f"UPDATE {t} SET source = :source, state = :state, token = {next_token}, "
                         f"fingerprint = :fingerprint, recorded_at = {now}, expires_at = {now} + :length "
                         f"WHERE message_id = :key AND NOT {counts()}"
                     ),
@@ -98,7 +87,7 @@ class IdempotencyStatements:
                     f"INSERT INTO {t} AS c {values} ON CONFLICT (message_id) DO UPDATE SET "
                     f"state = excluded.state, token = {next_token}, fingerprint = excluded.fingerprint, "
                     f"recorded_at = excluded.recorded_at, expires_at = excluded.expires_at, "
-                    f"source = {next_source('c.')} WHERE NOT {counts('c.')} RETURNING token"
+                    f"source = excluded.source WHERE NOT {counts('c.')} RETURNING token"
                 )
             )
 
@@ -152,41 +141,30 @@ class IdempotencyStatements:
         self.release = sql(f"UPDATE {t} SET expires_at = 0 {held}")
         self.undo = sql(f"UPDATE {t} SET expires_at = 0 WHERE message_id = :key AND token = :token")
         self.refuse = sql(
-            f"UPDATE {t} SET state = '{REFUSED}', fingerprint = :fingerprint, expires_at = -expires_at, "
-            f"source = {NO_SOURCE} {held}"
+            f"UPDATE {t} SET state = '{REFUSED}', fingerprint = :fingerprint, expires_at = -expires_at {held}"
         )
-        self.clear_source = sql(f"UPDATE {t} SET source = {NO_SOURCE} WHERE message_id = :key")
-
-        def by_index(name: str) -> str:
-            return f"{t} FORCE INDEX (`{table.name}_{name}`)" if kind == "mysql" else t
-
-        def purge(index: str, condition: str, order: str) -> Purge:
-            rows = f"SELECT message_id FROM {by_index(index)} WHERE {condition} ORDER BY {order}"
-            # Skips claims that open transactions have locked: they may stay locked for long.
-            gone = f"{rows} LIMIT :most{'' if kind == 'sqlite' else ' FOR UPDATE SKIP LOCKED'}"
-            delete = (
-                # In this join order it reads no other rows, whose locks it would wait for.
-                f"DELETE c FROM ({gone}) AS gone STRAIGHT_JOIN {t} AS c ON c.message_id = gone.message_id"
-                if kind == "mysql"
-                else f"DELETE FROM {t} WHERE message_id IN ({gone})"
-            )
-            return Purge(sql(f"{rows} LIMIT 1"), sql(delete))
-
-        def ended_by(time: str) -> str:
-            return f"expires_at BETWEEN -{time} AND {time}"
-
-        # With a plain `=`, PostgreSQL could take the order from the index by age, and read the rows of stopped queues.
-        is_of_source = "source = ANY(ARRAY[CAST(:source AS bigint)])" if kind == "postgresql" else "source = :source"
-        by_source = "expires_at" if kind == "mysql" else "source, expires_at"
-        self.purge_of_source = purge("source", f"{is_of_source} AND {ended_by(sent)}", by_source)
-        backwards = "expires_at DESC" if kind == "mysql" else "source DESC, expires_at DESC"
-        self.last_claim_before_grace = sql(
-            f"SELECT expires_at - :length FROM {by_index('source')} "
-            f"WHERE {is_of_source} AND expires_at <= {now} + :length - :grace ORDER BY {backwards} LIMIT 1"
+        by_age = f"{t} FORCE INDEX (`{table.name}_expiry`)" if kind == "mysql" else t
+        old = (
+            f"SELECT message_id, source, ABS(expires_at) FROM {by_age} "
+            f"WHERE expires_at BETWEEN :max_wait - {now} AND {now} - :max_wait ORDER BY expires_at"
         )
-        self.purges_by_clock = (
-            purge("source", f"source IS NULL AND {ended_by(now)}", by_source),
-            purge("expiry", ended_by(f"({now} - {MAX_WAIT // timedelta(milliseconds=1)})"), "expires_at"),
+        self.find_old = sql(f"{old} LIMIT 1")
+        # This skips claims that open transactions have locked, as they may stay locked for long.
+        self.lock_old = sql(f"{old} LIMIT :most{'' if kind == 'sqlite' else ' FOR UPDATE SKIP LOCKED'}")
+        if kind == "postgresql":
+            self.delete = sql(f"DELETE FROM {t} WHERE message_id = ANY(:keys)")
+        else:
+            # Without the hint, MySQL could read other rows, and wait for their locks.
+            rows = f"c FROM {t} AS c FORCE INDEX (PRIMARY)" if kind == "mysql" else f"FROM {t}"
+            keys = bindparam("keys", type_=types["key"], expanding=True)
+            self.delete = text(f"DELETE {rows} WHERE message_id IN :keys").bindparams(keys)
+        self.read_horizon = sql(f"SELECT recorded_at FROM {t} WHERE message_id = :key")
+        horizon = f"({columns}) VALUES (:key, '{CONFIRMED}', 0, NULL, :ended_at, {_NEVER_EXPIRES}, NULL)"
+        self.raise_horizon = sql(
+            f"INSERT INTO {t} {horizon} ON DUPLICATE KEY UPDATE recorded_at = GREATEST(recorded_at, :ended_at)"
+            if kind == "mysql"
+            else f"INSERT INTO {t} AS c {horizon} "
+            f"ON CONFLICT (message_id) DO UPDATE SET recorded_at = {larger}(c.recorded_at, :ended_at)"
         )
         self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t} WHERE expires_at < {_NEVER_EXPIRES}")
         self.become_writer = sql(f"DELETE FROM {t} WHERE 1 = 0")

@@ -3,44 +3,37 @@
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from hashlib import sha256
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, TextClause
+from msgspec.structs import replace
+from sqlalchemy import Connection, Engine, TextClause
 from sqlalchemy.engine.interfaces import IsolationLevel
-from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
+from sqlalchemy.exc import DBAPIError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.database import Work, retry_transaction
-from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
+from acemq._drivers.sql.errors import is_lock_timeout, is_rolled_back
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
-from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._drivers.sql.upgrades import upgrade_copies
 from acemq._drivers.sql.watch.engines import note_worker
-from acemq._drivers.sql.watch.statements import CLAIM_MARK
 from acemq._util.checks import check_range
-from acemq.core.claims.claim_fingerprints import is_conflict, is_note
-from acemq.core.claims.idempotency import RefusalAnswer
-from acemq.core.claims.identity import Action, Claimant, Ending, OnceRefusal, action_after_success
+from acemq.core.claims.arrivals import MAX_WAIT, SENT_NOW, MessageArrival, check_max_wait
+from acemq.core.claims.idempotency import RETENTION, Fingerprint, IdempotencyClaim, RefusalAnswer
+from acemq.core.claims.identity import Action, OnceRefusal, action_after_success
+from acemq.core.claims.keys import check_claim_key, forms_of
+from acemq.core.claims.requests import ClaimRequest, OnceClaim, TooOld
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
-from acemq.errors import IdempotencyConflictError
-from acemq.stores import RETENTION, ClaimKey, Fingerprint, IdempotencyClaim, check_claim_key
-from acemq.stores.sql.claims.horizons import CLAIMS_PER_PURGE, GRACE_SHARE, SENT_NOW, SourcePurge
+from acemq.stores.sql.claims.claiming import try_claim, try_lock
+from acemq.stores.sql.claims.horizons import delete_old_claims, is_behind_horizon
 from acemq.stores.sql.claims.legacy import LegacyClaims
-from acemq.stores.sql.claims.refusals import OnceClaim, StoredRefusal, arrival_in, claimant_of
+from acemq.stores.sql.claims.refusals import StoredRefusal
 from acemq.stores.sql.claims.rows import StoredClaim, read_claims
-from acemq.stores.sql.claims.statements import (
-    CLAIMED,
-    CONFIRMED,
-    REFUSED,
-    IdempotencyStatements,
-    Purge,
-    Upsert,
-    short_lock_waits,
-)
+from acemq.stores.sql.claims.statements import CLAIMED, CONFIRMED, IdempotencyStatements, short_lock_waits
 from acemq.stores.sql.claims.tenants import TenantClaims
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore
@@ -48,23 +41,23 @@ from acemq.stores.sql.tables import claims_table
 
 _MILLISECOND = timedelta(milliseconds=1)
 _PURGE_BATCH_SIZE = 1_000
+CLAIMS_PER_PURGE = 500
+"""Fewer than a purge deletes, so that the table does not grow."""
 _CLAIMS_PER_FULL_PURGE = 20
 """Claims until the next purge, if the last one has left expired claims."""
 _MYSQL_FINGERPRINT_BYTES = 255
 """Width of the column. The other databases have no limit, and may hold longer fingerprints already."""
 _MAX_TRIES = 5
 """How often a claim is tried when the claim in its way is gone before it can be read."""
+_IN_PROGRESS = OnceClaim("in_progress")
 
 
 class DbIdempotencyStore(TableStore):
     """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database.
 
-    It deletes expired keys by itself. If you use only `claim_within`, call `purge` regularly. Do not delete the rows
-    that begin with `acemq: claims by`, which belong to acemq.
+    It deletes each claim `max_wait` after its end. If you use only `claim_within`, call `purge` regularly. Do not
+    delete rows yourself: only the store's own purge notes which messages it can no longer check.
     """
-
-    finds_legacy_claims = True
-    """Tells the library that a claim here also looks under the key that an earlier format used."""
 
     def __init__(
         self,
@@ -72,10 +65,16 @@ class DbIdempotencyStore(TableStore):
         table: str = "acemq_idempotency",
         *,
         schema: str | None = None,
+        max_wait: Duration = MAX_WAIT,
         tls: Tls | None = None,
         credentials: CredentialsSource | None = None,
     ) -> None:
-        """`tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database."""
+        """`max_wait`: how long a message may wait and still be checked; an older one is parked. Default: 30 days, and
+        at least one. The table has the claims of that time. If several services share it, the shortest counts.
+
+        `tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database.
+        """
+        self.max_wait = check_max_wait(max_wait)
         source = EngineSource(engine, tls, credentials, schema=schema)
         super().__init__(source, source.table_name(table, "idempotency"), claims_table, part="idempotency")
         self._has_noted_age = False
@@ -111,18 +110,33 @@ class DbIdempotencyStore(TableStore):
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         """Claim the key for `lease`, in a transaction of its own."""
-        key = check_claim_key(key)
-        if self._needs_age(key):
+        return await self.claim_message(ClaimRequest(*forms_of(key)), lease=lease, fingerprint=fingerprint)
+
+    original_methods: tuple[object, ...] = (claim,)
+
+    async def claim_message(
+        self, request: ClaimRequest, /, *, lease: timedelta, fingerprint: bytes | None
+    ) -> IdempotencyClaim:
+        """Called by `idempotency=`. A confirmed claim counts for each message that was sent before its end."""
+        given = self._parameters(request, CLAIMED, check_duration("lease", lease), fingerprint)
+        if self._needs_age(request):
             await retry_transaction(self._note_age, _is_blocked)
-        await self.purge_periodically()
-        given = self._parameters(key, CLAIMED, check_duration("lease", lease), fingerprint)
+        if self.count_claims(1):
+            await self.purge_routinely()
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
             with self._engine.translate_errors(self._table):
                 self._use_home_schema(connection)
-                keyed = {**given, "key": self._statements.key_parameter(connection, key)}
-                legacy = self._legacy_claims.legacy_key(connection, key)
-                return self._try_claim(connection, self._statements, self._statements.claim, keyed, key, legacy)
+                sql = self._statements
+                key = sql.key_parameter(connection, request.key)
+                legacy = self._legacy_claims.legacy_key(connection, request.legacy)
+                claim = try_claim(connection, sql, sql.claim, {**given, "key": key}, request, legacy)
+                if claim is None:
+                    return None
+                if claim.answer == "claimed" and _is_too_old(connection, sql, request.arrival, claim.token):
+                    connection.execute(sql.undo, {"key": key, "token": claim.token})
+                    return TooOld("duplicate")
+                return IdempotencyClaim(claim.answer, claim.token)
 
         for _ in range(_MAX_TRIES):
             made = await retry_transaction(lambda: self._engine.run(attempt), _is_blocked)
@@ -144,29 +158,25 @@ class DbIdempotencyStore(TableStore):
     async def release(self, key: str, token: int, /) -> bool:
         return await self._update_held(self._statements.release, key, token, timedelta())
 
-    def count_unless_purge_is_due(self, claims: int, /) -> bool:
-        """Called by `once`. It counts these claims, or returns False if they need `purge_periodically`."""
-        if self._claims_until_purge <= claims:
-            return False
+    # The purge
+
+    def count_claims(self, claims: int, /) -> bool:
+        """Count these claims, and return whether `purge_routinely` is due: at the first, and at each 500th."""
         self._claims_until_purge -= claims
+        if self._claims_until_purge > 0:
+            return False
+        self._claims_until_purge = CLAIMS_PER_PURGE
         return True
 
-    async def purge_periodically(self) -> None:
-        """Purge at the first call and at every 500th. Call it for each claim, outside of the caller's transaction."""
-        self._claims_until_purge -= 1
-        if self._claims_until_purge > 0:
-            return
-        self._claims_until_purge = CLAIMS_PER_PURGE
+    async def purge_routinely(self) -> None:
+        """Called outside of the caller's transaction. If the database refuses the purge, the next one catches up."""
         note_worker(self._engine.sync_engine)  # A process that claims messages consumes them.
-        with suppress(DBAPIError):  # the next purge deletes them
+        with suppress(DBAPIError):
             if await self.purge() == _PURGE_BATCH_SIZE:
                 self._claims_until_purge = _CLAIMS_PER_FULL_PURGE
 
     async def purge(self, *, batch: int = _PURGE_BATCH_SIZE) -> int:
-        """Delete at most `batch` claims that are no longer needed, and return their number.
-
-        It only saves room. A claim of `once` is deleted here 30 days after its end, and usually sooner by its queue.
-        """
+        """Delete at most `batch` claims that have ended more than `max_wait` ago, and return their number."""
         check_range("batch", batch, 1)
 
         def find_tables(connection: Connection) -> list[tuple[str | None, IdempotencyStatements]]:
@@ -175,36 +185,32 @@ class DbIdempotencyStore(TableStore):
 
         deleted = 0
         for schema, sql in await self._engine.run_urgently(find_tables):
-            for purge in sql.purges_by_clock:
-                deleted += await self._run_purge(purge, {"most": batch - deleted})
+            if deleted < batch:
+                deleted += await self._purge_table(sql, batch - deleted)
             if schema is not None and deleted == batch:
                 self._tenants.to_purge.add(schema)
         return deleted
 
-    async def purge_source(self, due: SourcePurge, retention: timedelta, /) -> bool:
-        """Called by `once`. It deletes the claims that a queue has left behind, and returns whether more are left."""
-        length = retention // _MILLISECOND
-        given = {"source": due.source, "length": length, "grace": int(length * GRACE_SHARE), "most": _PURGE_BATCH_SIZE}
-
-        def find_limits(connection: Connection) -> list[tuple[Purge, int | None]]:
-            if due.is_waiting is not None and due.is_waiting(connection):
-                return []
-            self._use_home_schema(connection)
-            tables = [(self._copy_in(connection, each) or self._legacy_claims).statements for each in due.schemas]
-            return [(sql.purge_of_source, connection.scalar(sql.last_claim_before_grace, given)) for sql in tables]
-
-        deleted = [0]
-        with suppress(DBAPIError):  # the next purge deletes them
-            for purge, worked_at in await self._engine.run_urgently(find_limits):
-                if worked_at is not None:
-                    deleted.append(await self._run_purge(purge, {**given, "sent": min(due.oldest, int(worked_at))}))
-        return max(deleted) == _PURGE_BATCH_SIZE
-
-    async def _run_purge(self, purge: Purge, given: dict[str, int]) -> int:
+    async def _purge_table(self, sql: IdempotencyStatements, limit: int) -> int:
         run = self._engine.run_urgently
-        if not given["most"] or await run(lambda connection: connection.execute(purge.find, given).first()) is None:
+        given = {"most": limit, "max_wait": self.max_wait // _MILLISECOND}
+        # On SQLite, even a purge that deletes nothing would wait for all handlers.
+        if await run(lambda connection: connection.execute(sql.find_old, given).first()) is None:
             return 0
-        return await run(lambda connection: connection.execute(purge.delete, given).rowcount)
+        return await run(lambda connection: delete_old_claims(connection, sql, given), self._real_transaction)
+
+    @property
+    def is_only_writer(self) -> bool:
+        """Whether no purge can commit beside the transaction of a claim, which then reads the horizon itself."""
+        return self._engine.kind == "sqlite"
+
+    async def is_too_old(self, arrival: MessageArrival, schema: str | None, /) -> bool:
+        """Called by `once` after its claim. It reads the horizon in a transaction of its own."""
+        return await self._engine.run_beside(partial(self.is_too_old_on, arrival, schema))
+
+    def is_too_old_on(self, arrival: MessageArrival, schema: str | None, connection: Connection, /) -> bool:
+        claims = self._copy_in(connection, schema) or self._legacy_claims
+        return is_behind_horizon(connection, claims.statements, arrival)
 
     # Claims in the caller's transaction
 
@@ -224,14 +230,9 @@ class DbIdempotencyStore(TableStore):
         second on MySQL and MariaDB, and waits for the end of that transaction on SQLite, which has one writer. A
         deadlock raises the driver's error: the database has then rolled back the caller's whole transaction.
         """
-        key = check_claim_key(key)
-        given = self._parameters(key, CONFIRMED, check_duration("retention", retention), fingerprint)
-        # On SQLite, a second transaction could wait for the caller's. There, the claim itself writes the note.
-        if self._engine.kind != "sqlite" and self._needs_age(key):
-            await self._note_age()
-        return await self._engine.callers.join(
-            within, lambda connection, _: self._claim_in_transaction(connection, given, key)
-        )
+        length = check_duration("retention", retention)
+        claim = await self.claim_request(ClaimRequest(*forms_of(key)), within, length, fingerprint)
+        return IdempotencyClaim(claim.answer, claim.token)
 
     def claim_within_sync(
         self,
@@ -243,83 +244,97 @@ class DbIdempotencyStore(TableStore):
         fingerprint: bytes | None = None,
     ) -> IdempotencyClaim:
         """Claim as `claim_within` does, in a synchronous session or connection."""
-        key = check_claim_key(key)
-        given = self._parameters(key, CONFIRMED, check_duration("retention", retention), fingerprint)
-        return self._engine.callers.join_sync(
-            within, lambda connection, _: self._claim_in_transaction(connection, given, key)
-        )
+        length = check_duration("retention", retention)
+        claim = self.claim_request_sync(ClaimRequest(*forms_of(key)), within, length, fingerprint)
+        return IdempotencyClaim(claim.answer, claim.token)
+
+    async def claim_request(
+        self, request: ClaimRequest, within: AsyncTransaction, retention: timedelta, fingerprint: bytes | None = None, /
+    ) -> OnceClaim:
+        """Called by `once`. It claims as `claim_within` does, and respects the refusal and the age of a message."""
+        given = self._parameters(request, CONFIRMED, retention, fingerprint)
+        # On SQLite, a second transaction could wait for the caller's. There, the claim itself writes the note.
+        if self._engine.kind != "sqlite" and self._needs_age(request):
+            await self._note_age()
+        return await self._engine.callers.join(within, lambda on, _: self._claim_in_transaction(on, given, request))
+
+    def claim_request_sync(
+        self, request: ClaimRequest, within: SyncTransaction, retention: timedelta, fingerprint: bytes | None = None, /
+    ) -> OnceClaim:
+        given = self._parameters(request, CONFIRMED, retention, fingerprint)
+        return self._engine.callers.join_sync(within, lambda on, _: self._claim_in_transaction(on, given, request))
 
     def claim_new_on(
-        self, connection: Connection, keys: Sequence[str], retention: timedelta, /
-    ) -> dict[str, IdempotencyClaim]:
+        self, connection: Connection, requests: Sequence[ClaimRequest], retention: timedelta, /
+    ) -> dict[str, OnceClaim]:
         """Called by `once` after the first claim of a batch. It claims the keys for which one statement is enough."""
         sql = self._statements
         if sql.claim_new is None or self._home.has_copies:
             return {}
         with self._engine.translate_errors(self._table):
-            plain = [key for key in keys if self._legacy_claims.legacy_key(connection, key) is None]
-            stored = {sql.key_parameter(connection, key): key for key in plain}
-            locks = [stable_hash(self._table.fullname, key) for key in stored.values()]
-            notes = [_note_of(key) for key in stored.values()]
-            sources = [arrival and arrival.source for arrival in map(arrival_in, stored.values())]
-            given: dict[str, Any] = {"keys": list(stored), "locks": locks, "notes": notes, "sources": sources}
-            given["length"] = retention // _MILLISECOND
+            plain = [each for each in requests if self._legacy_claims.legacy_key(connection, each.legacy) is None]
+            stored = {sql.key_parameter(connection, each.key): each for each in plain}
+            given: dict[str, Any] = {
+                "keys": list(stored),
+                "locks": [sql.lock_of(each.key) for each in stored.values()],
+                "notes": [_note_of(each) for each in stored.values()],
+                "sources": [each.arrival and each.arrival.source for each in stored.values()],
+                "length": retention // _MILLISECOND,
+            }
             rows = connection.execute(sql.claim_new, given | sql.table_names).all() if stored else ()
-        return {stored[key]: IdempotencyClaim("claimed", token) for key, token in rows}
+        return {stored[key].key: OnceClaim("claimed", token) for key, token in rows}
 
     async def refuse(
         self,
-        key: str,
-        how: OnceRefusal | str,
+        request: ClaimRequest,
+        refusal: OnceRefusal,
         retention: timedelta,
-        undone: IdempotencyClaim | None = None,
+        undone: OnceClaim | None = None,
         also: Work[None] | None = None,
         /,
     ) -> RefusalAnswer:
         """Called by `once` before a message is dead-lettered or parked. It uses a transaction of its own."""
-        isolation: IsolationLevel | None = "READ COMMITTED" if self._engine.kind == "postgresql" else None
-        return await self._engine.run(lambda own: self.refuse_on(own, key, how, retention, undone, also), isolation)
+        return await self._engine.run(
+            lambda own: self.refuse_on(own, request, refusal, retention, undone, also), self._real_transaction
+        )
 
     def refuse_on(
         self,
         connection: Connection,
-        key: str,
-        how: OnceRefusal | str,
+        request: ClaimRequest,
+        refusal: OnceRefusal,
         retention: timedelta,
-        undone: IdempotencyClaim | None = None,
+        undone: OnceClaim | None = None,
         also: Work[None] | None = None,
         /,
     ) -> RefusalAnswer:
         """Called by `once`. It claims the key in this transaction, and turns that claim into a refusal.
 
-        `how`: a text stands for a decision. `undone`: the claim of the run that has failed, if the message had one.
+        `undone`: the claim of the run that has failed, if the message had one.
         `also`: further writes, which are made only if the refusal is new.
         """
-        refusal = OnceRefusal(how, Ending.DECISION, ()) if isinstance(how, str) else how
-        schema = undone.schema if isinstance(undone, OnceClaim) else None
-        claimant = claimant_of(key)
+        claimant = request.claimant
         assert claimant is not None
         self._use_home_schema(connection)
         with self._engine.translate_errors(self._table), short_lock_waits(connection, self._engine.kind):
-            claims = self._copy_in(connection, schema) or self._legacy_claims
-            claims.legacy_key(connection, key)  # A new table must be noted as new before its first row.
+            claims = self._copy_in(connection, undone and undone.schema) or self._legacy_claims
+            claims.legacy_key(connection, request.legacy)  # A new table must be noted as new before its first row.
             sql = claims.statements
-            if not self._try_lock(connection, sql, key):
+            if not try_lock(connection, sql, request.key):
                 return "later"
-            given = {**self._parameters(key, CLAIMED, retention, None), "key": sql.key_parameter(connection, key)}
-            claim = self._try_claim(connection, sql, sql.claim, given, key, None)
+            row = {"key": sql.key_parameter(connection, request.key)}
+            given = self._parameters(request, CLAIMED, retention, None) | row
+            claim = try_claim(connection, sql, sql.claim, given, request, None)
             if claim is None or claim.answer == "in_progress":
                 return "later"
             if claim.answer == "duplicate":
-                row = {"key": given["key"]}
-                is_done = _is_plain_duplicate(claim, claimant)
+                is_done = claim.refusal is None and action_after_success(claimant, claim.note) is Action.SKIP
                 # A run can fail after its own commit, and that failure must stay visible.
                 if is_done and undone is not None and connection.scalar(sql.read_token, row) != undone.token:
                     return "handled"
-                connection.execute(sql.clear_source, row)  # The dead letter waits while its queue goes on.
                 return "remembered"
             stored = bytes(StoredRefusal.of(claimant, refusal))
-            connection.execute(sql.refuse, {"key": given["key"], "token": claim.token, "fingerprint": stored})
+            connection.execute(sql.refuse, {**row, "token": claim.token, "fingerprint": stored})
         if also is not None:
             also(connection)
         return "remembered"
@@ -341,8 +356,13 @@ class DbIdempotencyStore(TableStore):
             self._statements = IdempotencyStatements(self._table, self._engine, schema)
             self._legacy_claims.statements = self._statements
 
-    def _needs_age(self, key: str) -> bool:
-        return not self._has_noted_age and isinstance(key, ClaimKey) and bool(key.legacy)
+    @property
+    def _real_transaction(self) -> IsolationLevel | None:
+        """On PostgreSQL, each statement of a store is otherwise a transaction of its own."""
+        return "READ COMMITTED" if self._engine.kind == "postgresql" else None
+
+    def _needs_age(self, request: ClaimRequest) -> bool:
+        return not self._has_noted_age and request.legacy is not None
 
     async def _note_age(self) -> None:
         def note(connection: Connection) -> None:
@@ -353,10 +373,14 @@ class DbIdempotencyStore(TableStore):
             await self._engine.run_urgently(note)
         self._has_noted_age = True
 
-    def _parameters(self, key: str, state: str, length: timedelta, fingerprint: bytes | None) -> dict[str, Any]:
-        if fingerprint is not None and self._engine.kind == "mysql":
+    def _parameters(
+        self, request: ClaimRequest, state: str, length: timedelta, fingerprint: bytes | None
+    ) -> dict[str, Any]:
+        if fingerprint is None and state == CONFIRMED:
+            fingerprint = _note_of(request)
+        elif fingerprint is not None and self._engine.kind == "mysql":
             fingerprint = _shortened(fingerprint)
-        arrival = arrival_in(key)
+        arrival = request.arrival
         return {
             "state": state,
             "length": length // _MILLISECOND,
@@ -365,24 +389,24 @@ class DbIdempotencyStore(TableStore):
             "sent": SENT_NOW if arrival is None else arrival.sent_at,
         }
 
-    def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], key: str) -> IdempotencyClaim:
+    def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], request: ClaimRequest) -> OnceClaim:
         self._use_home_schema(connection)
         kind = self._engine.kind
         with self._engine.translate_errors(self._table), short_lock_waits(connection, kind) as session:
             try:
                 schema = visible_schema(connection, self.name) if self._home.has_copies else session.database
                 claims = self._copy_in(connection, schema) or self._legacy_claims
-                claim = self._claim_among(claims, connection, given, key)
+                claim = self._claim_among(claims, connection, given, request)
                 may_have_new_copy = claim is None and kind == "postgresql" and schema is None
                 if may_have_new_copy and (copy := self._copy_in(connection, visible_schema(connection, self.name))):
                     self._home.has_copies = True
-                    claim = self._claim_among(copy, connection, given, key)
-                return claim or IdempotencyClaim("in_progress")
+                    claim = self._claim_among(copy, connection, given, request)
+                return claim or _IN_PROGRESS
             except OperationalError as error:
                 # If the caller's transaction was rolled back, too, the caller must know.
                 if session.undoes_all or not is_lock_timeout(error):
                     raise
-                return IdempotencyClaim("in_progress")
+                return _IN_PROGRESS
 
     def _copy_in(self, connection: Connection, schema: str | None) -> LegacyClaims | None:
         if schema is None or schema == self._home.name or self._table.schema is not None:
@@ -390,92 +414,23 @@ class DbIdempotencyStore(TableStore):
         return self._tenants.use(connection, schema)
 
     def _claim_among(
-        self, claims: LegacyClaims, connection: Connection, given: dict[str, Any], key: str
-    ) -> IdempotencyClaim | None:
+        self, claims: LegacyClaims, connection: Connection, given: dict[str, Any], request: ClaimRequest
+    ) -> OnceClaim | None:
         sql = claims.statements
-        given = {**given, **sql.table_names, "key": sql.key_parameter(connection, key)}
-        if given["fingerprint"] is None:
-            given["fingerprint"] = _note_of(key)
-        legacy = claims.legacy_key(connection, key)
+        given = {**given, **sql.table_names, "key": sql.key_parameter(connection, request.key)}
+        legacy = claims.legacy_key(connection, request.legacy)
         if sql.try_lock is not None:
-            given["lock"] = stable_hash(self._table.fullname, key)
-            given["watch"], given["client"] = CLAIM_MARK.get()
+            given["lock"] = sql.lock_of(request.key)
+            given["watch"], given["client"] = request.mark
         is_of_tenant = claims is not self._legacy_claims
         is_one_statement = legacy is None and not is_of_tenant and sql.claim_within.update is None
-        if is_one_statement and type(key) is ClaimKey and key.lookup is not None and (lookup := key.lookup(connection)):
+        if is_one_statement and request.lookup is not None and (lookup := request.lookup(connection)):
             statement = sql.claim_with_lookup(lookup.sql)
             made: Any = execute_compiled(connection, statement, given | lookup.parameters).first()
             if made is not None:  # Otherwise the statements below find the reason.
                 return OnceClaim("claimed", int(made[0]), has_found_nothing=made[1] is None)
-        claim = self._try_claim(connection, sql, sql.claim_within, given, key, legacy)
-        if is_of_tenant and claim is not None and claim.answer == "claimed" and claimant_of(key) is not None:
-            is_sent_again = isinstance(claim, OnceClaim) and claim.is_sent_again
-            return OnceClaim("claimed", claim.token, schema=sql.schema, is_sent_again=is_sent_again)
-        return claim
-
-    def _try_lock(self, connection: Connection, sql: IdempotencyStatements, key: str) -> bool:
-        """Return False if another transaction of PostgreSQL is claiming the key. A write would wait for its end."""
-        if sql.try_lock is None:
-            return True
-        return bool(connection.execute(sql.try_lock, {"lock": stable_hash(self._table.fullname, key)}).scalar_one())
-
-    def _try_claim(
-        self,
-        connection: Connection,
-        sql: IdempotencyStatements,
-        taking: Upsert,
-        given: dict[str, Any],
-        key: str,
-        legacy: str | None,
-    ) -> IdempotencyClaim | None:
-        """Claim the key once. `None`: the claim that was in the way is gone; try again."""
-        token = self._upsert(connection, sql, taking, given)
-        is_sent_again = False
-        if token is None:
-            row = connection.execute(sql.read_claim, given).first()
-            if row is None:
-                return None
-            if (existing := _answer_by(row, given["fingerprint"], key)) is not None:
-                return existing
-            # The row is a refusal that does not hold for this message. A rollback brings it back.
-            if not self._try_lock(connection, sql, key):
-                return None
-            connection.execute(sql.undo, {"key": given["key"], "token": row.token})
-            if (token := self._upsert(connection, sql, taking, given)) is None:
-                return None
-            if (claimant := claimant_of(key)) is not None:
-                is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(claimant)
-        if legacy is not None and (earlier := self._legacy_claim(connection, sql, legacy, given, key)):
-            connection.execute(sql.undo, {"key": given["key"], "token": token})
-            return earlier
-        return OnceClaim("claimed", token, is_sent_again=True) if is_sent_again else IdempotencyClaim("claimed", token)
-
-    def _legacy_claim(
-        self, connection: Connection, sql: IdempotencyStatements, legacy: str, given: dict[str, Any], key: str
-    ) -> IdempotencyClaim | None:
-        """Return the answer of the claim under the legacy key, or `None` if there is none."""
-        row = connection.execute(sql.read_legacy, {"key": sql.key_parameter(connection, legacy)}).first()
-        return None if row is None else _answer_by(row, _legacy_fingerprint(given["fingerprint"]), key)
-
-    def _upsert(
-        self, connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]
-    ) -> int | None:
-        """Return the new token, or `None` if another consumer holds the row."""
-        if taking.update is None:
-            return _int_or_none(execute_compiled(connection, taking.insert, given).scalar())
-        try:
-            made = connection.execute(taking.insert, given)
-        except IntegrityError as error:
-            if not is_duplicate_key(error):
-                raise
-            # All transactions that met the row now share its lock, and two that want it alone would deadlock. So only a
-            # transaction that sees an expired claim asks for that.
-            if connection.execute(sql.read_claim, given).first() is not None:
-                return None
-            made = connection.execute(taking.update, given)
-        if made.rowcount != 1:
-            return None
-        return _int_or_none(connection.execute(sql.read_token, {"key": given["key"]}).scalar())
+        claim = try_claim(connection, sql, sql.claim_within, given, request, legacy)
+        return replace(claim, schema=sql.schema) if is_of_tenant and claim is not None else claim
 
     async def _update_held(
         self,
@@ -496,33 +451,12 @@ class DbIdempotencyStore(TableStore):
             return await (run or self._engine.run)(work)
 
 
-def _answer_by(row: Row[Any], fingerprint: bytes | None, key: str) -> IdempotencyClaim | None:
-    """Return the answer to a claim that has met this row. `None`: the claim may replace the row."""
-    claimant = claimant_of(key)
-    if row.state == REFUSED:
-        stored = StoredRefusal.read(bytes(row.fingerprint))
-        if claimant is None or not stored.holds_for(claimant):
-            return None
-        return OnceClaim("duplicate", refusal=stored.refusal)
-    known = None if row.fingerprint is None else bytes(row.fingerprint)
-    is_confirmed = row.state == CONFIRMED
-    if claimant is not None and is_confirmed and known is not None and is_note(known):
-        return OnceClaim("duplicate", note=known)
-    if is_conflict(fingerprint, known, is_confirmed=is_confirmed) and known != _legacy_fingerprint(fingerprint):
-        raise IdempotencyConflictError(key)
-    return IdempotencyClaim("duplicate" if is_confirmed else "in_progress")
+def _is_too_old(connection: Connection, sql: IdempotencyStatements, arrival: MessageArrival | None, token: int) -> bool:
+    return arrival is not None and arrival.may_be_behind_horizon(token) and is_behind_horizon(connection, sql, arrival)
 
 
-def _note_of(key: str) -> bytes | None:
-    claimant = claimant_of(key)
-    return None if claimant is None else claimant.note
-
-
-def _is_plain_duplicate(claim: IdempotencyClaim, claimant: Claimant) -> bool:
-    """Whether the work of this very message is done. Otherwise it needs its dead letter."""
-    if not isinstance(claim, OnceClaim):
-        return True
-    return claim.refusal is None and action_after_success(claimant, claim.note) is Action.SKIP
+def _note_of(request: ClaimRequest) -> bytes | None:
+    return None if request.claimant is None else request.claimant.note
 
 
 def _is_blocked(error: Exception) -> bool:
@@ -537,14 +471,3 @@ def _shortened(fingerprint: bytes) -> bytes:
     if len(fingerprint) <= _MYSQL_FINGERPRINT_BYTES:
         return fingerprint
     return sha256(fingerprint).digest()
-
-
-def _legacy_fingerprint(fingerprint: bytes | None) -> bytes | None:
-    if isinstance(fingerprint, Fingerprint):
-        return fingerprint.legacy
-    # A legacy key counts for all queues, whose messages may have one id and different bodies.
-    return None if fingerprint is None or is_note(fingerprint) else fingerprint
-
-
-def _int_or_none(number: Any) -> int | None:
-    return None if number is None else int(number)

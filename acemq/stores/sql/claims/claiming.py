@@ -1,0 +1,100 @@
+"""One attempt at a claim in one table: what a new row replaces, and what an existing row answers."""
+
+from typing import Any
+
+from sqlalchemy import Connection, Row
+from sqlalchemy.exc import IntegrityError
+
+from acemq._drivers.sql.compiled import execute_compiled
+from acemq._drivers.sql.errors import is_duplicate_key
+from acemq.core.claims.claim_fingerprints import is_conflict, is_note
+from acemq.core.claims.idempotency import Fingerprint
+from acemq.core.claims.requests import ClaimRequest, OnceClaim
+from acemq.errors import IdempotencyConflictError
+from acemq.stores.sql.claims.refusals import StoredRefusal
+from acemq.stores.sql.claims.statements import CONFIRMED, REFUSED, IdempotencyStatements, Upsert
+
+
+def try_lock(connection: Connection, sql: IdempotencyStatements, key: str) -> bool:
+    """Return False if another transaction of PostgreSQL is claiming the key. A write would wait for its end."""
+    return sql.try_lock is None or bool(connection.execute(sql.try_lock, {"lock": sql.lock_of(key)}).scalar_one())
+
+
+def try_claim(
+    connection: Connection,
+    sql: IdempotencyStatements,
+    taking: Upsert,
+    given: dict[str, Any],
+    request: ClaimRequest,
+    legacy: str | None,
+) -> OnceClaim | None:
+    """Claim the key once. `None`: the claim that was in the way is gone; try again."""
+    token = _upsert(connection, sql, taking, given)
+    is_sent_again = False
+    if token is None:
+        row = connection.execute(sql.read_claim, given).first()
+        if row is None:
+            return None
+        if (existing := _answer_by(row, given["fingerprint"], request)) is not None:
+            return existing
+        # The row is a refusal that does not hold for this message. A rollback brings it back.
+        if not try_lock(connection, sql, request.key):
+            return None
+        connection.execute(sql.undo, {"key": given["key"], "token": row.token})
+        if (token := _upsert(connection, sql, taking, given)) is None:
+            return None
+        if request.claimant is not None:
+            is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(request.claimant)
+    if legacy is not None:
+        row = connection.execute(sql.read_legacy, {"key": sql.key_parameter(connection, legacy)}).first()
+        if row is not None and (earlier := _answer_by(row, _legacy_fingerprint(given["fingerprint"]), request)):
+            connection.execute(sql.undo, {"key": given["key"], "token": token})
+            return earlier
+    return OnceClaim("claimed", token, is_sent_again=is_sent_again)
+
+
+def _upsert(connection: Connection, sql: IdempotencyStatements, taking: Upsert, given: dict[str, Any]) -> int | None:
+    """Return the new token, or `None` if another consumer holds the row."""
+    if taking.update is None:
+        return _int_or_none(execute_compiled(connection, taking.insert, given).scalar())
+    try:
+        made = connection.execute(taking.insert, given)
+    except IntegrityError as error:
+        if not is_duplicate_key(error):
+            raise
+        # All transactions that met the row now share its lock, and two that want it alone would deadlock. So only a
+        # transaction that sees an expired claim asks for that.
+        if connection.execute(sql.read_claim, given).first() is not None:
+            return None
+        made = connection.execute(taking.update, given)
+    if made.rowcount != 1:
+        return None
+    return _int_or_none(connection.execute(sql.read_token, {"key": given["key"]}).scalar())
+
+
+def _answer_by(row: Row[Any], fingerprint: bytes | None, request: ClaimRequest) -> OnceClaim | None:
+    """Return the answer to a claim that has met this row. `None`: the claim may replace the row."""
+    claimant = request.claimant
+    if row.state == REFUSED:
+        stored = StoredRefusal.read(bytes(row.fingerprint))
+        if claimant is None or not stored.holds_for(claimant):
+            return None
+        return OnceClaim("duplicate", refusal=stored.refusal)
+    known = None if row.fingerprint is None else bytes(row.fingerprint)
+    is_confirmed = row.state == CONFIRMED
+    if claimant is not None and is_confirmed and known is not None and is_note(known):
+        return OnceClaim("duplicate", note=known)
+    if is_conflict(fingerprint, known, is_confirmed=is_confirmed) and known != _legacy_fingerprint(fingerprint):
+        raise IdempotencyConflictError(request.key)
+    return OnceClaim("duplicate" if is_confirmed else "in_progress")
+
+
+def _legacy_fingerprint(fingerprint: bytes | None) -> bytes | None:
+    if isinstance(fingerprint, Fingerprint):
+        return fingerprint.legacy
+    # A legacy key counts for all queues, whose messages may have one id and different bodies.
+    return None if fingerprint is None or is_note(fingerprint) else fingerprint
+
+
+def _int_or_none(number: Any) -> int | None:
+    return None if number is None else int(number)
