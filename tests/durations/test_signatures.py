@@ -34,7 +34,8 @@ INTERNAL = {
     *("Ack", "Consumer", "ConsumerGroup", "MessageStream", "Ordered", "OutboxRelay", "Replay"),
     *("AnyConsumer.within", "Profile.with_terms", "RetryPolicy.decide", "RetryPolicy.jittered", "Task.with_timeout"),
     *("OutboxOperatorCalls.is_unattended", "MemoryOutboxStore.is_unattended", "Worker.within"),
-    *("DbIdempotencyStore.refuse", "DbIdempotencyStore.refuse_on", "DbIdempotencyStore.purge_source"),
+    *("DbIdempotencyStore.refuse", "DbIdempotencyStore.refuse_on", "DbIdempotencyStore.claim_message"),
+    *("DbIdempotencyStore.claim_request", "DbIdempotencyStore.claim_request_sync"),
     *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
     *("DbIdempotencyStore.claim_new_on", "DbIdempotencyStore.renew_apart", "RedisIdempotencyStore.renew_apart"),
 }

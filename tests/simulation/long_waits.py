@@ -1,16 +1,17 @@
-"""Drawn days of a service under `once`, whose queues stop for days while copies of handled messages wait in them.
+"""Drawn months of a service under `once`, whose queues stop for days or weeks while copies of handled messages wait.
 
-Each entry must be booked once, and a queue that runs must delete its old claims.
+No entry is booked twice. One that is not booked is parked, after a wait of more than 30 days. Old claims are deleted.
 """
 
 import asyncio
 import itertools
 from collections import Counter
+from datetime import timedelta
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
-from acemq import Batch, DbIdempotencyStore, Envelope, Message, Topology, UnitOfWork
+from acemq import Batch, DbIdempotencyStore, Envelope, Message, PartitionFailure, Topology, UnitOfWork
 from tests.simulation.memory.connection import connect
 from tests.simulation.memory.world import BROKERS
 from tests.simulation.ways import DisturbedPlay, failure_of_play
@@ -19,6 +20,7 @@ _WRITE = text("INSERT INTO effects SELECT count(*) * 10000 + :number, NULL FROM 
 _QUEUES = ("single", "batches", "ordered.0")
 _DAYS, _ENTRIES_A_DAY, _COPIES_A_DAY = 5, 40, 5
 _DAY_SECONDS = 86_400
+_MAX_WAIT = timedelta(days=30)
 
 
 class _Play(DisturbedPlay):
@@ -26,6 +28,7 @@ class _Play(DisturbedPlay):
         super().__init__(world, random)
         self._numbers = itertools.count()
         self._running = _QUEUES
+        self._started_at = {queue: [] for queue in _QUEUES}
 
     def __str__(self):
         return "long waits"
@@ -61,12 +64,19 @@ class _Play(DisturbedPlay):
 
     async def _work(self, running, sends, events):
         self._running = running
+        for queue in running:
+            self._started_at[queue].append(self._world.clock.now())
         await self.start_processes()
         await asyncio.gather(self._send(sends), self.settle_after(events))
         while self._processes:
             process = self._processes.pop()
             await process.call(process.mq.close())
             process.kill()
+
+    async def _parked(self):
+        async with connect(self._world, "operator") as mq:
+            names = [f"{queue}.parked" for queue in _QUEUES]
+            return {each.payload for name in names for each in await mq.pull_many(name, int, most=1_000, wait=0)}
 
     async def run(self):
         random, database, sent = self._random, self._world.database, []
@@ -78,20 +88,25 @@ class _Play(DisturbedPlay):
             await self._work(random.sample(_QUEUES, random.randint(1, 2)) if day else _QUEUES, entries, events=1)
             await self._send(random.sample(entries, _COPIES_A_DAY * len(_QUEUES)))
             sent += entries
-            await asyncio.sleep(random.choice((1.1, 2)) * _DAY_SECONDS)
+            await asyncio.sleep(random.choice((1.1, 2, 14, 35)) * _DAY_SECONDS)
         await self._work(_QUEUES, extra := self._draw_entries(1), events=0)
-        await asyncio.sleep(_DAY_SECONDS)
+        await asyncio.sleep(32 * _DAY_SECONDS)
         await self._work(_QUEUES, last := self._draw_entries(3 * _ENTRIES_A_DAY), events=0)
         booked = Counter(row % 10_000 for row in database.effects())
-        assert booked == Counter(number for _, number, _ in sent + extra + last), [
-            each for each in booked if booked[each] > 1
-        ]
+        assert [each for each in booked if booked[each] > 1] == [], "booked twice"
+        parked = await self._parked()
+        for queue, number, envelope in sent + extra + last:
+            sent_at = envelope.first_seen - timedelta(seconds=1)
+            waited = min(at for at in self._started_at[queue] if at >= sent_at) - sent_at
+            assert booked[number] or (number in parked and waited > _MAX_WAIT), (
+                f"entry {number} is not booked after {waited}, with {len(parked)} parked"
+            )
         kept = {key.partition(":")[2] for key in database.claims()}
         assert kept.isdisjoint(envelope.id for *_, envelope in sent[: len(entries)]), "old claims are left"
 
 
 async def _ordered(mq):
-    return await mq.ordered("ordered", int).partitions(1).keyed_by(str).declare()
+    return await mq.ordered("ordered", int).partitions(1).keyed_by(str).on_failure(PartitionFailure.SKIP).declare()
 
 
 class DrawnLongWaits:
@@ -101,6 +116,7 @@ class DrawnLongWaits:
 
     def failure_of(self, seed):
         def draw(random):
-            return random.choice(list(BROKERS)), lambda world: _Play(world, random)
+            keeping = [name for name in BROKERS if name != "aws"]  # SQS deletes a message after 14 days.
+            return random.choice(keeping), lambda world: _Play(world, random)
 
         return failure_of_play(self.name, seed, draw)

@@ -19,10 +19,12 @@ from acemq import (
 )
 from acemq.core.claims.claim_fingerprints import LEASED_BODY, note_of, queue_note
 from acemq.core.claims.keys import claim_key
+from acemq.core.claims.requests import ClaimRequest, claim_in
 from acemq.core.clock import MovableClock
-from acemq.stores import ClaimKey, Fingerprint
+from acemq.stores import Fingerprint
 from acemq.stores.sql.claims import store as idempotency
 from tests.services import MariaDB
+from tests.stores.inboxes import with_legacy
 from tests.stores.places import DATABASES, Place, Sql, movable_place
 from tests.waiting import LIMIT_SECONDS
 
@@ -85,11 +87,13 @@ async def test_a_purge_spares_what_lives(somewhere: Place) -> None:
     if not isinstance(store, DbIdempotencyStore):
         return
     confirmed = await store.claim("confirmed", lease=LEASE)
-    await store.confirm("confirmed", confirmed.token, retention=KEPT)
-    await store.claim("live", lease=LEASE)
+    await store.confirm("confirmed", confirmed.token, retention=store.max_wait + KEPT)
+    await store.claim("live", lease=store.max_wait + LEASE)
     for n in range(5):
         await store.claim(f"over-{n}", lease=timedelta(milliseconds=1))
-    await somewhere.advance(timedelta(seconds=1))
+    await somewhere.advance(store.max_wait - timedelta(seconds=1))
+    assert await store.purge() == 0
+    await somewhere.advance(timedelta(seconds=2))
     assert [await store.purge(batch=3) for _ in range(3)] == [3, 2, 0]
     assert (await store.claim("live", lease=LEASE)).answer == "in_progress"
     assert (await store.claim("confirmed", lease=LEASE)).answer == "duplicate"
@@ -104,14 +108,14 @@ async def test_what_has_run_out_is_deleted_by_the_way(somewhere: Place, monkeypa
     monkeypatch.setattr(idempotency, "CLAIMS_PER_PURGE", 4)
     for n in range(4):
         await store.claim(f"over-{n}", lease=timedelta(milliseconds=1))
-    await somewhere.advance(timedelta(seconds=1))
+    await somewhere.advance(store.max_wait + timedelta(seconds=1))
     await store.claim("live", lease=LEASE)
     assert await store.purge() == 0
 
 
 async def test_long_fingerprints_are_compared_to_their_last_byte(somewhere: Place) -> None:
     store, long = await somewhere.claims(), b"x" * 299
-    await store.claim(ClaimKey("q:m", "m"), lease=LEASE, fingerprint=Fingerprint(long + b"a", long + b"b"))
+    await claim_in(store, with_legacy("q:m", "m"), lease=LEASE, fingerprint=Fingerprint(long + b"a", long + b"b"))
     assert (await store.claim("q:m", lease=LEASE, fingerprint=long + b"a")).answer == "in_progress"
     with pytest.raises(IdempotencyConflictError):
         await store.claim("q:m", lease=LEASE, fingerprint=long + b"c")
@@ -246,12 +250,12 @@ async def test_an_encrypted_message_finds_the_claim_of_the_first_release(place: 
     store = await place.claims()
     fingerprint = Fingerprint(b"inside", b"travelled")
     await store.claim("m", lease=LEASE, fingerprint=b"travelled")
-    for key in (ClaimKey("q:m", "m"), "m"):
-        assert (await store.claim(key, lease=LEASE, fingerprint=fingerprint)).answer == "in_progress"
-    assert (await store.claim(ClaimKey("q:n", "n"), lease=LEASE, fingerprint=fingerprint)).answer == "claimed"
+    for request in (with_legacy("q:m", "m"), ClaimRequest("m")):
+        assert (await claim_in(store, request, lease=LEASE, fingerprint=fingerprint)).answer == "in_progress"
+    assert (await claim_in(store, with_legacy("q:n", "n"), lease=LEASE, fingerprint=fingerprint)).answer == "claimed"
     assert await store.read_claims(["n"]) == {}
     with pytest.raises(IdempotencyConflictError):
-        await store.claim(ClaimKey("q:n", "n"), lease=LEASE, fingerprint=Fingerprint(b"other", b"other"))
+        await claim_in(store, with_legacy("q:n", "n"), lease=LEASE, fingerprint=Fingerprint(b"other", b"other"))
 
 
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
@@ -278,7 +282,7 @@ async def test_a_purge_waits_for_no_work_that_has_a_claim_in_hand(place: Sql) ->
     store = await place.claims()
     for key in ("old", "older"):
         await store.claim(key, lease=timedelta(milliseconds=1))
-    await asyncio.sleep(0.01)
+    await place.execute("UPDATE acemq_idempotency SET expires_at = 1 WHERE token <> 0")
     async with place.session() as session:
         for key in ("old", "new"):
             assert (await store.claim_within(key, session)).answer == "claimed"

@@ -1,0 +1,33 @@
+"""Stand-ins for the inbox of `once`, and requests for its real one."""
+
+from sqlalchemy import NullPool, create_engine
+from sqlalchemy.orm import Session
+
+from acemq.core.claims.keys import LegacyForm, LegacyKey
+from acemq.core.claims.requests import ClaimRequest
+
+
+class WithoutThread(Session):
+    """Uses the synchronous driver, because the thread of aiosqlite would end the virtual time."""
+
+    engine = create_engine("sqlite://", poolclass=NullPool)
+
+    def get_bind(self, *args, **kwargs):
+        return self.engine
+
+
+class StandInInbox:
+    """Has no table, so a test can keep its virtual time. A subclass adds `claim_request`."""
+
+    def count_claims(self, claims):
+        return False
+
+    def claim_new_on(self, connection, requests, retention):
+        return {}
+
+    async def refuse(self, *arguments):
+        return "remembered"
+
+
+def with_legacy(key, legacy, form=LegacyForm.ID):
+    return ClaimRequest(key, LegacyKey(form, legacy))
