@@ -34,11 +34,11 @@ from acemq import (
     TopologyError,
     UnitOfWork,
 )
+from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import KeyKind
 from acemq.core.clock import sleep
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered.held import fence, intake
-from acemq.stores.sql.claims.horizons import arrival_of
 from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
@@ -101,7 +101,9 @@ async def test_a_held_message_of_another_client_keeps_the_time_and_the_source_of
     await store.add(first.receipt, arrived := replace(first, headers={}, enqueued_at=stored_at, partition="3"))
     (held,) = await store.after(first.receipt.seq)
     expected = replace(arrived, enqueued_at=stored_at or first.receipt.held_at)
-    assert arrival_of(Message(None, held), KeyKind.DEFAULT) == arrival_of(Message(None, expected), KeyKind.DEFAULT)
+    assert MessageArrival.of(Message(None, held), KeyKind.DEFAULT) == MessageArrival.of(
+        Message(None, expected), KeyKind.DEFAULT
+    )
 
 
 @ON_EACH_DATABASE
