@@ -20,7 +20,7 @@ class StandInInbox:
     """Has no table, so a test can keep its virtual time. A subclass adds `claim_request`."""
 
     def count_claims(self, claims):
-        return False
+        return 0
 
     def claim_new_on(self, connection, requests, retention):
         return {}

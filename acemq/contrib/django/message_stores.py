@@ -184,9 +184,9 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     def claim_new_on(self, *args: Any) -> dict[str, OnceClaim]:
         return self._writer.claim_new_on(*args)
 
-    def count_claims(self, claims: int, /) -> bool:
+    def count_claims(self, claims: int, /) -> int:
         """A test makes no purge, which would use its connection at any time, also while a handler waits for it."""
-        return not is_testing() and self.table_owner.count_claims(claims)
+        return 0 if is_testing() else self.table_owner.count_claims(claims)
 
     @property
     def is_only_writer(self) -> bool:

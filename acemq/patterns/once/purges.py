@@ -18,15 +18,15 @@ class DuePurges:
         """The threads of plain handlers share this list."""
 
     def count(self, inbox: DbIdempotencyStore, claims: int) -> None:
-        if inbox.count_claims(claims):
-            self.inboxes.append(inbox)
+        self.inboxes += [inbox] * inbox.count_claims(claims)
 
-    async def run_one(self) -> None:
+    async def run(self) -> None:
         """A failure is not that of the waiting message, which may be another tenant's. The next purge catches up."""
         try:
             async with asyncio.timeout(MAX_STORE_CALL_SECONDS):
-                await self.inboxes.pop().purge_routinely()
+                while self.inboxes:
+                    await self.inboxes.pop().purge_routinely()
         except ConfigurationError as error:
             log.warning("old idempotency claims cannot be deleted: %s", error)
         except Exception:
-            pass  # The database is down, which the claims report. Or another thread has taken the last inbox.
+            self.inboxes.clear()  # The database is down, which the claims report.

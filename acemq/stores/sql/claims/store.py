@@ -78,7 +78,7 @@ class DbIdempotencyStore(TableStore):
         source = EngineSource(engine, tls, credentials, schema=schema)
         super().__init__(source, source.table_name(table, "idempotency"), claims_table, part="idempotency")
         self._has_noted_age = False
-        self._claims_until_purge = 0
+        self._claims_until_purge = 1
 
     def _set_up(self) -> None:
         super()._set_up()
@@ -160,13 +160,11 @@ class DbIdempotencyStore(TableStore):
 
     # The purge
 
-    def count_claims(self, claims: int, /) -> bool:
-        """Count these claims, and return whether `purge_routinely` is due: at the first, and at each 500th."""
-        self._claims_until_purge -= claims
-        if self._claims_until_purge > 0:
-            return False
-        self._claims_until_purge = CLAIMS_PER_PURGE
-        return True
+    def count_claims(self, claims: int, /) -> int:
+        """Count these claims, and return how often `purge_routinely` is due: at the first, and at each 500th."""
+        due = range(self._claims_until_purge, claims + 1, CLAIMS_PER_PURGE)
+        self._claims_until_purge += len(due) * CLAIMS_PER_PURGE - claims
+        return len(due)
 
     async def purge_routinely(self) -> None:
         """Called outside of the caller's transaction. If the database refuses the purge, the next one catches up."""
