@@ -71,9 +71,9 @@ class DeclaredTasks:
 
     def __init__(self, project: Project, defaults: Mapping[str, Any]) -> None:
         self._project = project
-        # For Django, an exception ends a task, and its result lasts as long as its job.
+        # For Django, a result lasts as long as its job.
         keep = min(project.jobs.retention.done or LONGEST_DELAY, LONGEST_DELAY)
-        self._defaults: dict[str, Any] = {"retry": RetryPolicy.none(), "keep_result": keep, **defaults}
+        self._defaults: dict[str, Any] = {"keep_result": keep, **defaults}
         self._by_path: dict[str, Declared] = {}
         self.by_name: dict[str, Declared] = {}
         """The declared tasks, by the names that jobs store."""
@@ -122,6 +122,8 @@ class DeclaredTasks:
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
             call = kind(project.alias, task, project.store.alias if is_atomic else None)
             call.once = once.for_task(task.func, runtime_of(project.jobs).own_store) if once else None
+            call.has_chosen_retry = "retry" in options
+            options.setdefault("retry", RetryPolicy.none())  # For Django, an exception ends a task.
             job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error

@@ -46,6 +46,7 @@ def as_json(value: object) -> Any:
 class _Call:
     job_task: JobTask[..., Any]
     once: JobFunction | None = None
+    has_chosen_retry = False
 
     def __init__(self, alias: str, task: Task, atomic_in: str | None) -> None:
         """`atomic_in`: the database in whose transaction the function runs and its job ends."""
@@ -114,7 +115,7 @@ class TaskCall(_Call):
         committed: list[object] = []
         try:
             if self.once is not None:
-                value = run_as_task(self.once, partial(self._bind, result))
+                value = run_as_task(self.once, partial(self._bind, result), has_chosen_retry=self.has_chosen_retry)
             elif self._atomic_in is not None:
                 value = self._call_atomic(job, call, committed)
             else:

@@ -24,6 +24,8 @@ class Record:
     """Whether the transaction has locked the job, and has not ended."""
     is_in_block = False
     """Whether the transaction is a savepoint within one of the handler."""
+    may_call_again = True
+    """Whether a run may be repeated after its function has begun."""
 
     def __init__(self, run: JobRun) -> None:
         self.run = run
@@ -116,6 +118,11 @@ class StepRecord(Record):
 
 class TaskRecord(Record):
     """After an error in the commit, the settlement decides: it changes nothing in a job that has ended."""
+
+    def __init__(self, run: JobRun, *, has_chosen_retry: bool) -> None:
+        super().__init__(run)
+        # A program gives a task one attempt because of effects that no rollback undoes.
+        self.may_call_again = not (has_chosen_retry and run.task.defaults.retry.max_attempts == 1)
 
     @property
     def stores_result(self) -> bool:

@@ -53,10 +53,13 @@ class OnceTask(Task[..., Any]):
         return self._once.call_directly(partial(self._written, *first, *args, **kwargs), context)
 
 
-def run_as_task(function: JobFunction, bind: Callable[[Mapping[str, Any]], Callable[..., object]]) -> Any:
+def run_as_task(
+    function: JobFunction, bind: Callable[[Mapping[str, Any]], Callable[..., object]], *, has_chosen_retry: bool = True
+) -> Any:
     """Call the function, and end the current job in its transaction. For an `async` function, await the result.
 
     `bind` takes the arguments of the job, and returns a call that lacks only the dependencies.
+    `has_chosen_retry` is false for a task of Django that has its single attempt only by default.
     """
     run = cast("JobRun", run_of(current_job()))
     is_repeat = False
@@ -68,4 +71,4 @@ def run_as_task(function: JobFunction, bind: Callable[[Mapping[str, Any]], Calla
         is_repeat = True
         return bind(run.arguments)(**dependencies)
 
-    return function.in_transaction(call, TaskRecord(run))()
+    return function.in_transaction(call, TaskRecord(run, has_chosen_retry=has_chosen_retry))()
