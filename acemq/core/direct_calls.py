@@ -1,9 +1,11 @@
-"""Lets `once` see the sends, enqueues, signals and cancels of its handler that are not part of its transaction."""
+"""Lets `once` see the sends, enqueues, signals and cancels of its handler, which join its transaction or not."""
 
 from collections.abc import Generator, Iterable, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, Protocol
+
+lazy from acemq.core.run_transaction import RunTransaction
 
 
 class DirectCallWatcher(Protocol):
@@ -11,6 +13,8 @@ class DirectCallWatcher(Protocol):
 
     hops: Any
     """The `HopOutbox` that takes what a handler forwards. `None`: the run is that of a step or task."""
+    transaction: RunTransaction | None
+    """Calls of a job store in the same database join it, and the watcher is not told of them."""
 
     def before_send(self, options: Iterable[str]) -> None: ...
 

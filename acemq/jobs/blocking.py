@@ -60,7 +60,7 @@ class BlockingJobs:
 
     def cancel(self, job_id: str, *, by: str, note: str = "") -> CancelResult:
         """Cancel a job. A running one is asked to stop, wherever it runs."""
-        return self.run(lambda jobs: jobs.cancel(job_id, by=by, note=note))
+        return self._write(self._runtime, lambda jobs: jobs.cancel(job_id, by=by, note=note))
 
     def signal(
         self, job_id: str, name: str, value: object = None, *, id: str | None = None, by: str | None = None

@@ -58,7 +58,7 @@ class IsolatedJobs:
         own = runtime.own_store
         address = address_of(own) or id(own)
         if address not in self._stores:
-            self._stores[address] = StandInStore(self._clock, transactional=own.capabilities.transactional)
+            self._stores[address] = StandInStore(self._clock, own)
         self._replaced[runtime] = runtime.replace(self._stores[address], self._clock, is_fallback=is_fallback)
 
     async def _restore(self) -> None:

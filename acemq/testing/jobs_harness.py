@@ -63,8 +63,7 @@ class JobsHarness:
         self._jobs = jobs
         self._patience = check_span("patience", patience)
         self._runtime = runtime_of(jobs)
-        transactional = self._runtime.own_store.capabilities.transactional
-        self._store = StandInStore(self.clock, transactional=transactional) if store is None else store
+        self._store = StandInStore(self.clock, self._runtime.own_store) if store is None else store
         self._worker: SteppedWorker | None = None
         self._exit = AsyncExitStack()
 

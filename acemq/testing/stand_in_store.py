@@ -7,15 +7,23 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 lazy from sqlalchemy import Connection, select
+lazy from sqlalchemy.orm import Session
 
 from acemq._util.aio import is_running_on
 from acemq._util.aio.no_loop import run_at_once
+from acemq._util.inspection import implements
 from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
+from acemq.jobs.formats.headers import SAGA_HEADER
+from acemq.jobs.formats.saga_log import has_begun
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.port import JoiningJobStore
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.signals import accept
+from acemq.jobs.tasks.runtime import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop
-from acemq.jobs.values import EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed
+from acemq.jobs.values import Actor, CancelResult, EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed, Until
 from acemq.testing.stepped_worker import HarnessStore
 lazy from acemq._drivers.sql.commit_calls import follow_commit
 lazy from acemq._drivers.sql.commits import Committer
@@ -30,12 +38,22 @@ class _Step(NamedTuple):
     result: EncodedResult
 
 
+class _Cancel(NamedTuple):
+    job_id: str
+    actor: Actor
+    note: str
+
+
+type _Write = NewJob | Signal | Succeed | _Step | _Cancel
+
+
 class StandInStore(HarnessStore):
     """A store whose writes in a SQLAlchemy transaction take effect after the commit. The database gets no write."""
 
-    def __init__(self, clock: MovableClock, *, transactional: bool) -> None:
+    def __init__(self, clock: MovableClock, replaced: JobStore) -> None:
         super().__init__(clock=clock)
-        self.capabilities = replace(self.capabilities, transactional=transactional)
+        self.capabilities = replace(self.capabilities, transactional=replaced.capabilities.transactional)
+        self._replaced = replaced
 
     @cached_property
     def _transactions(self) -> CallerTransactions:
@@ -58,6 +76,17 @@ class StandInStore(HarnessStore):
 
     def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool:
         return self._transactions.join_sync(within, partial(self._stage_signal, signal))
+
+    def is_in_database_of(self, within: object) -> bool:
+        """Django's connection reports no commit to this store."""
+        replaced = self._replaced
+        return isinstance(within, Session) and implements(replaced, JoiningJobStore) and replaced.is_in_database_of(within)
+
+    def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
+        return self._transactions.join_sync(within, partial(self._stage_cancel, _Cancel(job_id, actor, note)))
+
+    async def follow_up_cancel(self, job_id: str) -> None:
+        """The commit has made the whole cancel."""
 
     def prepare_in_sync(self, within: SyncTransaction) -> None:
         self._transactions.join_sync(within, _prepare)
@@ -82,9 +111,38 @@ class StandInStore(HarnessStore):
     def _holder_of(self, job: NewJob, writes: Sequence[object]) -> str | None:
         if job.dedupe is None:
             return None
-        staged = (each for each in reversed(writes) if isinstance(each, NewJob))
+        staged = (each for each in reversed(writes) if isinstance(each, NewJob) and not self._is_freed(each.id, writes))
         keys = {(each.task, each.dedupe.key): each.id for each in staged if each.dedupe is not None}
-        return self._data.twin_of(job, {}, self._data.now()) or self._data.twin_of(job, keys, self._data.now())
+        holder = self._data.twin_of(job, {}, self._data.now())
+        if holder is not None and not self._is_freed(holder, writes):
+            return holder
+        return next(filter(None, (keys.get((task, job.dedupe.key)) for task in (job.task, *job.aliases))), None)
+
+    def _is_freed(self, job_id: str, writes: Sequence[object]) -> bool:
+        """Whether a cancel in this transaction frees the dedupe key of the job."""
+        job = self._unfinished(job_id, writes)
+        is_until_end = job is not None and job.dedupe is not None and isinstance(job.dedupe.until, Until)
+        return is_until_end and _has_cancel(job_id, writes) and self._ends_at_cancel(job_id)
+
+    def _unfinished(self, job_id: str, writes: Sequence[object]) -> JobRow | NewJob | None:
+        staged = (each for each in writes if isinstance(each, NewJob) and each.id == job_id)
+        return self._data.active.rows.get(job_id) or next(staged, None)
+
+    def _ends_at_cancel(self, job_id: str) -> bool:
+        if (row := self._data.active.rows.get(job_id)) is None:
+            return True
+        has_to_undo = SAGA_HEADER in row.headers and has_begun(run_at_once(self.attempts(job_id)))
+        return row.state is not JobState.RUNNING and not has_to_undo
+
+    def _stage_cancel(self, cancel: _Cancel, connection: Connection, committer: Committer) -> CancelResult:
+        writes = _staged_in(connection, committer)
+        earlier = list(writes.values())
+        if self._unfinished(cancel.job_id, earlier) is None:
+            return CancelResult.UNKNOWN if self._data.find(cancel.job_id) is None else CancelResult.TOO_LATE
+        writes[partial(self._committed, cancel)] = cancel
+        if not self._ends_at_cancel(cancel.job_id):
+            return CancelResult.REQUESTED
+        return CancelResult.TOO_LATE if _has_cancel(cancel.job_id, earlier) else CancelResult.DONE
 
     def _stage_signal(self, signal: Signal, connection: Connection, committer: Committer) -> bool:
         writes = _staged_in(connection, committer)
@@ -108,7 +166,7 @@ class StandInStore(HarnessStore):
         _staged_in(connection, committer)[partial(self._committed, done)] = done
         return True
 
-    def _committed(self, write: NewJob | Signal | Succeed | _Step) -> None:
+    def _committed(self, write: _Write) -> None:
         """A commit may happen in any thread."""
         stay = StoreLoop.of(self).stay
         if stay is None or is_running_on(stay.ready):
@@ -116,7 +174,7 @@ class StandInStore(HarnessStore):
         else:
             stay.loop.call_soon_threadsafe(self._write, write)
 
-    def _write(self, write: NewJob | Signal | Succeed | _Step) -> None:
+    def _write(self, write: _Write) -> None:
         if isinstance(write, NewJob):
             self._insert((write,))
         elif isinstance(write, Signal):
@@ -124,8 +182,14 @@ class StandInStore(HarnessStore):
                 self._signal(write)
         elif isinstance(write, _Step):
             run_at_once(self.record_step(*write))
+        elif isinstance(write, _Cancel):
+            run_at_once(cancel_now(self, *write))
         else:
             self._settle(write, self._data.now())
+
+
+def _has_cancel(job_id: str, writes: Sequence[object]) -> bool:
+    return any(isinstance(each, _Cancel) and each.job_id == job_id for each in writes)
 
 
 def _prepare(connection: Connection, _: Committer) -> None:

@@ -130,7 +130,7 @@ class Project:
             return self._blocking.run(work)
         database = self.store.database
         runtime = runtime_of(self.jobs)
-        store = RequestStore(database, self.store.capabilities, runtime.deaths)
+        store = RequestStore(database, self.store.capabilities, runtime.deaths.report)
         jobs = self.jobs._on_store(cast("JobStore", store), database.clock or runtime.clock)  # pyright: ignore[reportPrivateUsage]
 
         result = without_loop(work, jobs)

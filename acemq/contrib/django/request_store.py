@@ -12,12 +12,12 @@ from acemq.contrib.django.job_database import DjangoJobDatabase
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.sql import cancels, inserting, signals
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.results import read_steps, steps_of_each
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.values import Actor, CancelResult, EncodedResult, Inserted, JobStoreCapabilities, NewJob, Signal
 
 
@@ -41,9 +41,9 @@ def without_loop[R](work: Callable[[Jobs], Awaitable[R]], jobs: Jobs) -> R:
 class _RequestSteps:
     """Runs each step at once, in the thread of the view."""
 
-    def __init__(self, database: DjangoJobDatabase, deaths: DeathReports) -> None:
+    def __init__(self, database: DjangoJobDatabase, report: Callable[[Death], None]) -> None:
         self._database = database
-        self._deaths = deaths
+        self._report = report
         self.dialect = database.vendor
         self.has_written = False
 
@@ -57,7 +57,7 @@ class _RequestSteps:
         result, deaths = self._database.write(work)
         self.has_written = True
         for death in deaths:
-            transaction.on_commit(partial(self._deaths.report, death), self._database.alias)
+            transaction.on_commit(partial(self._report, death), self._database.alias)
         return result
 
     def after_commit(self, work: Callable[[JobTransaction], None]) -> None:
@@ -72,8 +72,10 @@ class _RequestSteps:
 class RequestStore(SqlOperatorCalls[_RequestSteps]):
     """It has all calls but those of a worker, and raises Django's errors as a query would."""
 
-    def __init__(self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, deaths: DeathReports) -> None:
-        self._runner = _RequestSteps(database, deaths)
+    def __init__(
+        self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, report: Callable[[Death], None]
+    ) -> None:
+        self._runner = _RequestSteps(database, report)
         self._alias = database.alias
         self.name = database.vendor
         self.capabilities = capabilities

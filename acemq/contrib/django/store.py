@@ -8,6 +8,7 @@ from typing import Any, cast
 
 from django.db import connections
 
+from acemq._util.aio.no_loop import run_at_once
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
@@ -18,9 +19,12 @@ from acemq.jobs.stores import (
     TransactionalJobWriter,
     TransactionalSignals,
 )
+from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import OpenBlock
 from acemq.jobs.stores.registry import job_store_at, needing_sql
 from acemq.jobs.values import (
+    Actor,
+    CancelResult,
     EncodedResult,
     FencedId,
     Heartbeat,
@@ -36,6 +40,7 @@ lazy from acemq.contrib.django.address import driver_connection, url_of
 lazy from acemq.contrib.django.job_database import DjangoJobDatabase
 lazy from acemq.contrib.django.message_stores import DjangoInbox
 lazy from acemq.contrib.django.open_block import AtomicBlock
+lazy from acemq.contrib.django.request_store import RequestStore
 lazy from acemq.contrib.django.store_of_test import StoreOfTest
 lazy from acemq.contrib.django.watch import watch_alias
 lazy from acemq.patterns.once.django_work import DjangoWorkSource
@@ -166,6 +171,17 @@ class DjangoJobStore:
 
     def _is_own(self, within: object) -> bool:
         return self.is_in_database and (within is self.database or within is connections[self.alias])
+
+    def is_in_database_of(self, within: object) -> bool:
+        """A session of SQLAlchemy is left to `enqueue_in`, because this store follows the databases of Django."""
+        return self.is_in_database and getattr(within, "alias", None) == self.alias
+
+    def cancel_in_sync(self, within: object, job_id: str, actor: Actor, note: str) -> CancelResult:
+        store = RequestStore(self.database, self.capabilities, lambda death: deaths_of(self._store).announce([death]))
+        return run_at_once(store.cancel(job_id, actor, note))
+
+    async def follow_up_cancel(self, job_id: str) -> None:
+        """`cancel_in_sync` has left that to Django's `on_commit`."""
 
     # Steps and tasks under `once`, and steps within `atomic()`
 

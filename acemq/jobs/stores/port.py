@@ -337,6 +337,22 @@ class TransactionalSteps(Protocol):
         ...
 
 
+class JoiningJobStore(Protocol):
+    """Optional methods of a `TransactionalJobWriter`. With them, the calls of any function under `once` join it."""
+
+    def is_in_database_of(self, within: object) -> bool:
+        """Whether a synchronous session, or Django's connection, has the address of the store. It runs no query."""
+        ...
+
+    def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
+        """Cancel a job once the transaction is committed. A saga that has begun stays, to undo its steps."""
+        ...
+
+    async def follow_up_cancel(self, job_id: str) -> None:
+        """Pass a committed request on to its job now. Otherwise the next fetch of a worker does that."""
+        ...
+
+
 class WriteWatch(Protocol):
     @property
     def has_written(self) -> bool:

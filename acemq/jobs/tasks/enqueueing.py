@@ -37,7 +37,7 @@ from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter, 
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.deaths import error_line
-from acemq.jobs.tasks.once import ONCE_TRANSACTION, transaction_on
+from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
@@ -85,7 +85,8 @@ class JobHandle[R = Any]:
         """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`.
 
         Within a job, it raises `FatalError` for an unfinished job that the same worker could run, because waiting jobs
-        could leave that worker no room for it. Use `JobContext.wait_for_jobs` there.
+        could leave that worker no room for it. Use `JobContext.wait_for_jobs` there. Under `once`, it raises
+        `FatalError` for a job that the same transaction has enqueued, signalled or cancelled.
         """
         async with self._waiting(timeout):
             return await self._poll(self._read_if_ended)
@@ -126,6 +127,12 @@ class JobHandle[R = Any]:
     async def _waiting(self, timeout: Duration | None) -> AsyncGenerator[None]:
         """Within a job, one read comes before the timeout, so that a slow store cannot hide a forbidden wait."""
         seconds = None if timeout is None else check_duration("timeout", timeout).total_seconds()
+        if (joined := self._runtime.transaction_to_join()) and joined.is_open and self.id in joined.changed_jobs:
+            raise FatalError(
+                f"{joined.name!r} waits for job {self.id}, which it has enqueued, signalled or cancelled under once(). "
+                "That takes effect only with its commit, so the wait would not end. Continue in a job with "
+                "after=[handle], and after a cancel with after_end=True"
+            )
         if seconds is not None and CURRENT_JOB.get() is not None:
             with suppress(StoreUnavailableError):  # The next read tells whether that lasts.
                 await self._read_if_ended(await self._runtime.opened())
@@ -207,8 +214,8 @@ class Enqueuer:
 
     def check_may_block(self) -> None:
         """Raise `LoopError` in an event loop. The transaction of `once` cannot be used from another thread."""
-        joined = transaction_on(self.runtime.store_loop)
-        if is_in_a_loop() and (joined is None or joined.is_async):
+        joined = self.runtime.transaction_to_join()
+        if is_in_a_loop() and (joined is None or joined.loop is not None):
             other_way = "" if joined else ", or call this function in a thread: `await asyncio.to_thread(…)`"
             raise LoopError(
                 "enqueue_sync() would block the event loop that runs in this thread; "
@@ -238,7 +245,7 @@ class Enqueuer:
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
         joined = None
         watcher = DIRECT_CALL_WATCHER.get()  # Each run under `once` has one, so other calls need no second look-up.
-        if watcher is not None and (joined := transaction_on(self.runtime.store_loop)) is None:
+        if watcher is not None and (joined := self.runtime.transaction_to_join()) is None:
             # A store without transactions cannot join, and a step that runs again gives each call its earlier id.
             has_ids = IDS_OF_STEP.get() is not None and not self.runtime.store.capabilities.transactional
             for call in calls:
@@ -252,6 +259,7 @@ class Enqueuer:
             else:
                 writer = self._transactional("once()")
                 stored = await joined.write(lambda within: writer.insert_in_sync(within, ordered))
+                joined.changed_jobs.update(each.id for each in stored)
             if ordered != jobs:
                 by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
                 stored = [by_id[job.id] for job in jobs]

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
@@ -13,23 +14,28 @@ from acemq._util.aio import Portal, is_running_on
 from acemq._util.aio.forks import after_fork
 from acemq._util.aio.greenlets import expecting_real_threads
 from acemq._util.aio.no_loop import run_at_once
+from acemq._util.inspection import implements
 from acemq.codec import Codecs
 from acemq.core.clock import Clock, sleep
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
+from acemq.core.run_transaction import RunTransaction
 from acemq.engine.telemetry import Reporter
-from acemq.errors import StoreUnavailableError
+from acemq.errors import LoopError, StoreError, StoreUnavailableError
 from acemq.jobs.formats.saga_log import has_begun, is_saga
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
+from acemq.jobs.stores.port import JoiningJobStore
 from acemq.jobs.tasks.deaths import DeathReports
-from acemq.jobs.tasks.once import transaction_on
+from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
 from acemq.jobs.tasks.telemetry import JobTelemetry
 from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
+
+log = logging.getLogger("acemq")
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""
@@ -127,9 +133,13 @@ class JobRuntime:
             return Portal(loop, f"the job store {self.store.name}").call(work)
 
     def write_from_thread[T](self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
-        """The transaction of a plain step or task under `once` belongs to this thread, so the call stays here."""
-        joined = transaction_on(self.store_loop)
-        return self.call_from_thread(work) if joined is None or joined.is_async else run_at_once(work())
+        """Under `once`, the call runs where the transaction is: in this thread, or in the loop of its function."""
+        if (joined := self.transaction_to_join()) is None:
+            return self.call_from_thread(work)
+        if joined.loop is None:
+            return run_at_once(work())
+        with expecting_real_threads():
+            return Portal(joined.loop, f"the transaction of {joined.name!r}").call(work)
 
     def use_directly(self, store: JobStore) -> None:
         """Call a store that never waits and needs no opening, so that the calls need no event loop."""
@@ -140,6 +150,17 @@ class JobRuntime:
     def watcher(self) -> DirectCallWatcher | None:
         """The watcher of the caller's `once`. A store that is used directly writes in the caller's transaction."""
         return None if self._is_direct else DIRECT_CALL_WATCHER.get()
+
+    def transaction_to_join(self) -> RunTransaction | None:
+        """Return the transaction of the caller's `once`, if the jobs are in its database."""
+        if (watcher := self.watcher) is None or (transaction := watcher.transaction) is None:
+            return None
+        if (of_job := ONCE_TRANSACTION.get()) is not None and of_job.store is self.store_loop:
+            return transaction  # If it has ended, it refuses the call: work that a step leaves behind has no record.
+        store = self.store_loop.store
+        if transaction.is_open and implements(store, JoiningJobStore) and store.is_in_database_of(transaction.within):
+            return transaction
+        return None
 
     def store_for_worker(self) -> JobStore:
         """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.
@@ -217,14 +238,41 @@ class JobRuntime:
 
     async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
         checked = check_id(job_id), actor_of(by), check_note(note)
+        store = self.store_loop.store
+        if (joined := self.transaction_to_join()) is not None and implements(store, JoiningJobStore):
+            result = await joined.write(lambda within: store.cancel_in_sync(within, *checked))
+            if result in (CancelResult.DONE, CancelResult.REQUESTED):
+                joined.changed_jobs.add(job_id)
+            if result is CancelResult.REQUESTED:
+                joined.after_commit.append(partial(self._follow_up_cancel, job_id, is_plain=joined.loop is None))
+            return result
         if (watcher := self.watcher) is not None:
             watcher.before_cancel()
-        store = await self.opened()
-        result = await store.cancel(*checked)
-        if result is CancelResult.DONE and await _has_begun_saga(store, job_id):
-            # A worker undoes a saga that comes back from a cancel.
-            return CancelResult.REQUESTED if (await store.requeue([job_id], Requeue(), checked[1])).affected else result
-        return result
+        return await cancel_now(await self.opened(), *checked)
+
+    async def _follow_up_cancel(self, job_id: str, *, is_plain: bool) -> None:
+        """A worker that has no room for a job makes no fetch, so its running job would not hear of the cancel."""
+
+        async def follow_up() -> None:
+            await self.opened()
+            store = cast("JoiningJobStore", self.store_loop.store)
+            await self.store_loop.call(partial(store.follow_up_cancel, job_id), can_repeat=True)
+
+        try:
+            if is_plain:
+                self.call_from_thread(follow_up)
+            else:
+                await follow_up()
+        except (StoreError, LoopError) as error:
+            log.warning("job %s hears of its cancel only at the next fetch of a worker: %s", job_id, error)
+
+
+async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
+    result = await store.cancel(job_id, actor, note)
+    if result is CancelResult.DONE and await _has_begun_saga(store, job_id):
+        # A worker undoes a saga that comes back from a cancel.
+        return CancelResult.REQUESTED if (await store.requeue([job_id], Requeue(), actor)).affected else result
+    return result
 
 
 async def _has_begun_saga(store: JobStore, job_id: str) -> bool:

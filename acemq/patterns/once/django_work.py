@@ -145,7 +145,7 @@ class DjangoWork:
         transaction.on_commit(self._note_commit, self._alias)
         self._savepoint = self._database.savepoint()
         self.others.owner = self._database
-        self.others.begin(borrow(self._database.connection))
+        self.others.begin(borrow(self._database.connection), self.run_sync, is_async=False)
 
     def _note_commit(self) -> None:
         self._is_committed = True

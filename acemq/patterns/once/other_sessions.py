@@ -1,5 +1,6 @@
 """Refuses the writes and sends of a run that are not part of its transaction. Every attempt would make them again."""
 
+import asyncio
 import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -16,6 +17,7 @@ from acemq._drivers.sql.joining import is_same_database
 from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.message import Message
+from acemq.core.run_transaction import RunSync, RunTransaction
 from acemq.errors import FatalError
 from acemq.patterns.once.own_queue import sent_again_among
 
@@ -23,7 +25,8 @@ log = logging.getLogger("acemq")
 
 _SAFE_TO_REPEAT = frozenset({"transaction", "message_id", "envelope", "reply_to"})
 """With one of these options, a send is rolled back, can be known as a duplicate, or is a request that cannot wait."""
-_AFTER_COMMIT = "Send a message through the outbox, and make the call in its handler"
+_SAME_ENGINE = "Keep the jobs at the database address of the session, as app.jobs() does"
+_OTHERWISE = "Otherwise send a message through the outbox, and make the call in its handler"
 
 _WRITE = re.compile(
     r"""(?: \s | --[^\n]* | /\*.*?\*/ )*+
@@ -43,6 +46,7 @@ class OtherSessions:
         self.hops: object = None
         self.owner: object = None
         """The session or Django's connection that makes the claim."""
+        self.transaction: RunTransaction | None = None
         self._claim: Connection | None = None
         self._of_dependencies: list[Session | Connection] = []
         self._watched: dict[Connection, Session | Connection] = {}
@@ -60,10 +64,17 @@ class OtherSessions:
         DIRECT_CALL_WATCHER.set(self._outer)
         self.end()
 
-    def begin(self, claim: Connection) -> None:
+    def begin(self, claim: Connection, run_sync: RunSync, *, is_async: bool) -> None:
         """From now on, only the owner may write, and others on the connection of its claim."""
         self._claim = claim
+        loop = asyncio.get_running_loop() if is_async else None
+        self.transaction = RunTransaction(self._handler, self.owner, run_sync, loop)
         DJANGO_QUERIES.install()
+
+    def stop_joining(self) -> None:
+        """The commit or the rollback begins, so later calls of a job store stand alone."""
+        if self.transaction is not None:
+            self.transaction.is_open = False
 
     def add_dependencies(self, values: Iterable[object]) -> None:
         for value in values:
@@ -100,6 +111,7 @@ class OtherSessions:
     def end(self) -> None:
         """Allow all writes again, such as the record of a failure."""
         self._is_over = True
+        self.stop_joining()
         while self._watched:
             connection, _ = self._watched.popitem()
             remove_hook(connection, "before_statement", self._before_statement)
@@ -129,25 +141,21 @@ class OtherSessions:
         if self._is_handler_running:
             self._refuse_call(
                 f"handler {self._handler!r} enqueues {task!r} outside of the transaction of once(), so each attempt "
-                "would add a job. Use enqueue_in(session, …), in a plain function enqueue_in_sync(session, …), or a "
-                "dedupe key for a job in Redis or another database"
+                f"would add a job. {_SAME_ENGINE}, or use a dedupe key for a job in Redis or another database"
             )
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None:
         if not self._is_handler_running:
             return
         reason = self._outlasts_rollback("signals")
-        advice = "Use signal_in(session, …), in a plain function signal_in_sync(session, …)"
-        if not can_join:
-            _warn_once(f"{reason}. {_AFTER_COMMIT}")
-        elif has_id:
-            _warn_once(f"{reason}. {advice}, for a job in the same database")
+        if has_id or not can_join:
+            _warn_once(f"{reason}. {_SAME_ENGINE}. {_OTHERWISE}")
         else:
-            self._refuse_call(f"{reason}. {advice}, or id= for a job in another database")
+            self._refuse_call(f"{reason}. {_SAME_ENGINE}, or use id= for a job in another database")
 
     def before_cancel(self) -> None:
         if self._is_handler_running:
-            _warn_once(f"{self._outlasts_rollback('cancels')}. {_AFTER_COMMIT}")
+            _warn_once(f"{self._outlasts_rollback('cancels')}. {_SAME_ENGINE}. {_OTHERWISE}")
 
     def _outlasts_rollback(self, verb: str) -> str:
         return (
@@ -166,8 +174,7 @@ class OtherSessions:
         if self._is_handler_running and _SAFE_TO_REPEAT.isdisjoint(options):
             self._refuse_call(
                 f"handler {self._handler!r} sends outside of the transaction of once(), so each attempt sends again, "
-                "also one that is rolled back. Use unit.send(…) or outbox.bind(session).send(…), or give the message "
-                "a message_id="
+                "also one that is rolled back. Use unit.send(…) or outbox.bind(session).send(…)"
             )
 
     def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:

@@ -2,26 +2,32 @@
 
 A caller's transaction may stay open for long. If it locked a job that a worker has fetched, that worker would wait to
 record its start or end, and all others with it. So it leaves a follow-up, which takes author and note from the audit.
+
+A saga that has begun must undo its steps. Its cancel in a caller's transaction or a follow-up therefore requeues it.
 """
 
 from collections.abc import Iterable
 
 import sqlalchemy as sa
 
+from acemq.jobs.formats.headers import SAGA_HEADER
+from acemq.jobs.formats.saga_log import has_begun
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.sql import dead, reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
-from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row
+from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
-from acemq.jobs.values import Actor, CancelResult, DeadReason
+from acemq.jobs.values import Actor, CancelResult, DeadReason, Requeue
 
 
 def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
     j = tx.tables.jobs
-    row = None
+    seen = None
     if tx.is_callers and tx.dialect != "sqlite":
-        row = tx.first(sa.select(j.c.cancel_at).where(j.c.id == job_id, j.c.state > PENDING))
+        seen = tx.first(sa.select(j.c.cancel_at, j.c.state, j.c.fence).where(j.c.id == job_id))
+    row = seen if seen is not None and seen["state"] > PENDING else None
     is_left = row is not None
     if (row := row or next(iter(lock_runs(tx, [job_id])), None)) is None:
         return CancelResult.TOO_LATE if find_jobs(tx, [job_id]) else CancelResult.UNKNOWN
@@ -30,7 +36,13 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     if is_left:
         tx.followups["cancel"].add(job_id)
         return CancelResult.REQUESTED
-    return _cancel_locked(tx, row, actor.by, note)
+    result = _cancel_locked(tx, row, actor.by, note)
+    if result is CancelResult.DONE and tx.is_callers:
+        # The snapshot of a caller lacks the runs that have begun since.
+        is_stale = tx.dialect != "sqlite" and (seen is None or seen["fence"] != row["fence"])
+        if _requeue_saga(tx, job_id, actor, may_have_unseen_runs=is_stale):
+            return CancelResult.REQUESTED
+    return result
 
 
 def follow_up(tx: JobTransaction, ids: Iterable[str]) -> set[str]:
@@ -59,7 +71,19 @@ def _cancel_as_audited(tx: JobTransaction, row: Row) -> None:
     a = tx.tables.audit.c
     found = sa.select(a.by, a.detail).where(a.target == row["id"], a.action == "cancel")
     act = tx.first(found.order_by(a.at.desc()).limit(1)) or {"by": "unknown", "detail": ""}
-    _cancel_locked(tx, row, act["by"], act["detail"] or "")
+    if _cancel_locked(tx, row, act["by"], act["detail"] or "") is CancelResult.DONE:
+        _requeue_saga(tx, row["id"], Actor(by=act["by"]))
+
+
+def _requeue_saga(tx: JobTransaction, job_id: str, actor: Actor, *, may_have_unseen_runs: bool = False) -> bool:
+    """Bring a job back that this transaction has just cancelled, if it is a saga that has begun."""
+    d = tx.tables.dead
+    buried = tx.first(sa.select(d.c.headers).where(d.c.id == job_id))
+    if buried is None or SAGA_HEADER not in to_headers(buried["headers"]):
+        return False
+    if not (may_have_unseen_runs or has_begun(reading.attempts(tx, job_id))):
+        return False
+    return dead.requeue(tx, [job_id], Requeue(), actor).affected > 0
 
 
 def _cancel_locked(tx: JobTransaction, row: Row, by: str, note: str) -> CancelResult:

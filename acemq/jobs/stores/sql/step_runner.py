@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._drivers.sql.commit_calls import follow_commit
 from acemq._drivers.sql.commits import Committer
 from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.dialects import SQLITE, ErrorKind
@@ -241,6 +242,8 @@ class Runner:
         result, tx = self._work(work, connection, is_callers=True)
         if tx.wakes:
             self.notifications.commits.notify_after_commit(committer)
+        if tx.deaths and committer is not None:
+            follow_commit(connection).writes[partial(self._deaths.announce, tx.deaths)] = None
         return result
 
 

@@ -9,13 +9,14 @@ from functools import partial
 import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.orm import Session
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation
-from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, is_same_database, writing_engine
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability
@@ -32,6 +33,7 @@ from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
 from acemq.jobs.stores.signals import TIMED_OUT
 from acemq.jobs.stores.sql import (
     breakers,
+    cancels,
     fetching,
     followups,
     frozen,
@@ -63,9 +65,11 @@ from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import (
+    Actor,
     AttemptRecord,
     BreakerReport,
     BreakerState,
+    CancelResult,
     EncodedResult,
     FencedId,
     Fetched,
@@ -257,6 +261,22 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         return self._runner.join_sync(within, partial(self._insert_for_caller, jobs=jobs))
+
+    # Calls of a function under `once`
+
+    def is_in_database_of(self, within: object) -> bool:
+        own = self._runner.database.sync_engine
+        return isinstance(within, Session) and is_same_database(writing_engine(within), own)
+
+    def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
+        def cancel(tx: JobTransaction) -> CancelResult:
+            with latest_rows(tx.connection):
+                return cancels.cancel(tx, job_id, actor, note)
+
+        return self._runner.join_sync(within, cancel)
+
+    async def follow_up_cancel(self, job_id: str) -> None:
+        await self._runner.run(partial(cancels.follow_up_now, job_id=job_id))
 
     # Running
 

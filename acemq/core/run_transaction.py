@@ -1,0 +1,46 @@
+"""The transaction of a run under `once`, as the enqueues, signals and cancels of its function use it."""
+
+import asyncio
+import threading
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from acemq.errors import FatalError
+
+type RunSync = Callable[[Callable[[Any], Any]], Awaitable[Any]]
+"""Calls a function with the synchronous session, or with Django's connection."""
+
+
+class RunTransaction:
+    """Lets calls take turns on the session of a handler, step or task. Create it in the thread of that function."""
+
+    def __init__(self, name: str, within: object, run_sync: RunSync, loop: asyncio.AbstractEventLoop | None) -> None:
+        self.name = name
+        self.within = within
+        """The synchronous session, or Django's connection."""
+        self.loop = loop
+        """The event loop of an `async` function. A plain function has none."""
+        self.is_open = True
+        self.changed_jobs: set[str] = set()
+        """The ids of the jobs that it has enqueued, signalled or cancelled."""
+        self.after_commit: list[Callable[[], Awaitable[None]]] = []
+        """Calls that the run makes when it has given its connection back. They raise no error."""
+        self._run_sync = run_sync
+        self._thread = threading.get_ident()
+        self._turn = asyncio.Lock()
+
+    async def write[T](self, call: Callable[[Any], T]) -> T:
+        """Make a call of a job store in the transaction. For a plain function, this never suspends."""
+        if threading.get_ident() != self._thread:
+            raise FatalError(
+                f"{self.name!r} enqueues, signals or cancels in another thread than that of its transaction; make the "
+                "call in the function itself, and in a plain function with enqueue_sync(), or with signal() or "
+                "cancel() of BlockingJobs"
+            )
+        async with self._turn:
+            if not self.is_open:
+                raise FatalError(
+                    f"the transaction of {self.name!r} has ended; await each enqueue, signal and cancel inside it"
+                )
+            result: T = await self._run_sync(call)
+            return result
