@@ -37,7 +37,7 @@ INTERNAL = {
     "DbOffsetStore": "upgrade_on",
     "DbSchemaRegistry": "upgrade_on",
     "DbOutboxStore": "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "
-    "find_linked",
+    "find_linked add_retired add_retired_sync",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec hiding report",

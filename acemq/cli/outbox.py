@@ -91,7 +91,10 @@ def show_retired(
         found = access.run(lambda store: outboxes.find(store, id, completes=True))
         output.json_items("outbox.record", [found])
         _show_record(found, access.store.max_attempts, output)
-        access.advise(remedies.for_failed_records(found.id, all_retired=False))
+        if found.may_be_repeat:
+            access.advise(remedies.for_possible_repeat(found.id))
+        else:
+            access.advise(remedies.for_failed_records(found.id, all_retired=False))
         return
     read = outboxes.list_failing if failing else outboxes.list_retired
     records = access.run(lambda store: read(store, limit=limit))
@@ -116,7 +119,10 @@ def show_retired(
     )
     if held_back := access.run(lambda store: outboxes.count_held_back(store, records)):
         output.line(f"They hold back {counted(held_back, 'later record')} of their keys.")
-    access.advise(remedies.for_failed_records(records[0].id, all_retired=not failing))
+    if failed := next((each for each in records if not each.may_be_repeat), None):
+        access.advise(remedies.for_failed_records(failed.id, all_retired=not failing))
+    if repeat := next((each for each in records if each.may_be_repeat), None):
+        access.advise(remedies.for_possible_repeat(repeat.id))
 
 
 def _short_error(record: outboxes.RetiredRecord) -> str:
@@ -144,7 +150,7 @@ def release_records(
     access: OutboxAccess,
     ids: Ids = None,
     everything: Annotated[
-        bool, typer.Option("--all", description="All retired records, at most the 1,000 oldest.")
+        bool, typer.Option("--all", description="The 1,000 oldest retired records, except those that may be repeats.")
     ] = False,
     since: Since = None,
     yes: Yes = False,
@@ -160,7 +166,12 @@ def release_records(
         _release_published(access, since, yes=yes, by=by)
         return
     # This connection is closed before the question, so that none stays open while the operator decides.
-    named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
+    if everything:
+        named, left_out = access.run(outboxes.all_to_release)
+        if left_out is not None:
+            access.output.line(left_out)
+    else:
+        named = access.run(lambda store: outboxes.whole_ids(store, ids or ()))
     if named:
         confirm(f"Release {_count_of(named)} of {access.store.name}?", yes=yes)
     _act(access, "released", named, partial(outboxes.release, by=operator(by)))

@@ -17,10 +17,11 @@ from acemq.errors import ConfigurationError
 from acemq.jobs.values import Acted, Actor
 from acemq.ops.base.audit import audit_act
 from acemq.ops.base.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.base.wording import counted
 from acemq.ops.messages.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.outbox.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
-from acemq.stores.outbox import OutboxCountingKeys
+from acemq.stores.outbox import OutboxCountingKeys, may_be_repeat
 lazy from acemq.jobs import Jobs
 lazy from acemq.stores.sql import DbOutboxStore
 
@@ -81,6 +82,11 @@ class RetiredRecord(msgspec.Struct, frozen=True):
         """The destination of the record: a queue, or an exchange and its routing key."""
         return f"{self.exchange} on {self.routing_key!r}" if self.exchange else self.routing_key
 
+    @property
+    def may_be_repeat(self) -> bool:
+        """Whether its send had a known id with another body or due time. It is released only by its own id."""
+        return may_be_repeat(self.error)
+
 
 async def summarize(store: OutboxKeeper) -> OutboxSummary:
     """Return how many records are pending and how many are retired, and why they wait."""
@@ -128,27 +134,49 @@ async def whole_ids(store: OutboxKeeper, ids: Sequence[str]) -> list[str]:
     return list(dict.fromkeys(_matching(there, id, store.name, completes=False).id for id in ids))
 
 
-async def all_retired_ids(store: OutboxKeeper) -> list[str]:
-    """Return the ids of the oldest 1,000 retired records."""
-    return [record.id for record in await store.retired(MAX_MESSAGES)]
+async def all_to_release(store: OutboxKeeper) -> tuple[list[str], str | None]:
+    """Return the ids of the oldest 1,000 retired records that cannot be repeats, and a sentence about the others."""
+    found, repeats = await _chosen(store, ())
+    return [record.id for record in found], _left_out(repeats)
+
+
+async def _chosen(store: OutboxKeeper, ids: Collection[str]) -> tuple[list[OutboxRecord], int]:
+    """Return the retired records of an act, and the number of possible repeats that it leaves for lack of ids."""
+    if ids:
+        return [each for each in await store.retired(MAX_MESSAGES) if each.id in ids], 0
+    most = MAX_MESSAGES
+    while True:
+        retired = await store.retired(most)
+        found = [each for each in retired if not may_be_repeat(each.last_error)]
+        if len(retired) < most or len(found) >= MAX_MESSAGES:
+            return found[:MAX_MESSAGES], len(retired) - len(found)
+        most *= 2  # Old repeats must not hide the records behind them.
+
+
+def _left_out(repeats: int) -> str | None:
+    if not repeats:
+        return None
+    return (
+        f"This leaves {counted(repeats, 'record')} that may repeat an earlier message. Release such a record by its "
+        "id if it is other work, and otherwise discard it."
+    )
 
 
 async def preview(store: OutboxKeeper, verb: str, ids: Collection[str] = ()) -> Preview[RetiredRecord]:
-    """Count the oldest 1,000 retired records, or those of them that have these ids."""
-    retired = await store.retired(MAX_MESSAGES)
-    found = [each for each in retired if not ids or each.id in ids]
+    """Count the retired records that have these ids. Without ids, count those of `all_to_release`."""
+    found, repeats = await _chosen(store, ids)
     # Use the records' own times, because the clock of their writers may be ahead of this one.
     newest = max((each.created_at for each in found), default=datetime.now(UTC))
     scope = BulkScope(most=len(found), before=newest + timedelta.resolution)
     examples = [_retired_record(each) for each in found[:MAX_EXAMPLES]]
-    more = not ids and len(retired) == MAX_MESSAGES
+    more = not ids and len(found) == MAX_MESSAGES
     ticked = tuple(each.id for each in found if ids)
-    return Preview(verb=verb, scope=scope, examples=examples, more=more, ids=ticked)
+    return Preview(verb=verb, scope=scope, examples=examples, more=more, ids=ticked, left_out=_left_out(repeats))
 
 
 async def ids_in(store: OutboxKeeper, scope: BulkScope, ids: Collection[str] = ()) -> list[str]:
     """Return the ids of those records of a preview that are still retired."""
-    found = (each for each in await store.retired(MAX_MESSAGES) if not ids or each.id in ids)
+    found, _ = await _chosen(store, ids)
     return [each.id for each in found if each.created_at < scope.before][: scope.most]
 
 

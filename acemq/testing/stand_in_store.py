@@ -23,7 +23,18 @@ from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.signals import accept
 from acemq.jobs.tasks.runtime import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop
-from acemq.jobs.values import Actor, CancelResult, EncodedResult, FencedId, Inserted, JobState, NewJob, Signal, Succeed, Until
+from acemq.jobs.values import (
+    Actor,
+    CancelResult,
+    EncodedResult,
+    FencedId,
+    Inserted,
+    JobState,
+    NewJob,
+    Signal,
+    Succeed,
+    Until,
+)
 from acemq.testing.stepped_worker import HarnessStore
 lazy from acemq._drivers.sql.commit_calls import follow_commit
 lazy from acemq._drivers.sql.commits import Committer
@@ -80,7 +91,9 @@ class StandInStore(HarnessStore):
     def is_in_database_of(self, within: object) -> bool:
         """Django's connection reports no commit to this store."""
         replaced = self._replaced
-        return isinstance(within, Session) and implements(replaced, JoiningJobStore) and replaced.is_in_database_of(within)
+        return (
+            isinstance(within, Session) and implements(replaced, JoiningJobStore) and replaced.is_in_database_of(within)
+        )
 
     def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
         return self._transactions.join_sync(within, partial(self._stage_cancel, _Cancel(job_id, actor, note)))

@@ -263,10 +263,10 @@ async def test_the_outbox_refuses_the_name_of_an_ordered_queue_unless_a_plain_qu
 
 @pytest.mark.short(1)
 @pytest.mark.parametrize("call", ["signal", "signal with id", "signal with session=", "cancel"])
-async def test_once_refuses_or_logs_a_signal_or_cancel_outside_of_its_transaction(engine, caplog, call):
+async def test_once_refuses_or_logs_a_signal_or_cancel_of_a_job_in_another_database(engine, tmp_path, caplog, call):
     app, passed = App(database=engine), []
     app.declare(Topology().queue("orders", dead_letter=True))
-    jobs = app.jobs()
+    jobs = Jobs(f"sqlite:///{tmp_path}/other.db")
     hold = jobs.task("hold")(lambda: None)
     released = {"session": async_sessionmaker(engine), "inbox": DbIdempotencyStore(engine)}
 

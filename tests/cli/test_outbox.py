@@ -156,6 +156,20 @@ async def test_released_records_are_published(run: Run, shop: Shop) -> None:
 
 
 @pytest.mark.full
+async def test_a_record_that_may_be_a_repeat_is_released_only_by_its_id(run: Run, shop: Shop) -> None:
+    async with acemq.connect("memory://") as mq, shop.place.session() as session, session.begin():
+        for at in (1, 2):
+            await mq.outbox(shop.store).bind(session).send("mails", {"at": at}, message_id="evt-1")
+    shown = await run("outbox", "release", "--all", "--yes")
+    assert (shown.code, "leaves 1 record that may repeat" in shown.out) == (ExitCode.DONE, True)
+    (kept,) = await shop.retired()
+    for words in ((), (kept,)):
+        shown = await run("outbox", "retired", *words)
+        assert f"outbox release {kept}" in shown.out + shown.err
+        assert "release --all" not in shown.out + shown.err
+    assert (await run("outbox", "release", kept, "--yes")).out == "1 of 1 released\n"
+
+
 async def test_one_is_released_by_the_beginning_of_its_id(run: Run, shop: Shop) -> None:
     told = (await run("outbox", "release", "o-2", "--yes", "--json")).json
     assert (told["kind"], told["affected"], told["skipped"], told["outbox"]) == ("acted", 1, {}, "acemq_outbox")

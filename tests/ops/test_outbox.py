@@ -72,7 +72,7 @@ async def test_one_unknown_id_among_several_leaves_all_as_they_are(store: Memory
     with pytest.raises(ConfigurationError, match="'o-3'"):
         await outbox.whole_ids(store, ["o-1", "o-3"])
     assert await outbox.whole_ids(store, ["o-1", "o-10", "o-1"]) == ["o-1", "o-10"]
-    assert await outbox.all_retired_ids(store) == ["o-1", "o-10"]
+    assert await outbox.all_to_release(store) == (["o-1", "o-10"], None)
 
 
 async def test_released_records_are_tried_again_from_the_first_attempt(store: MemoryOutboxStore) -> None:

@@ -3,22 +3,26 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from msgspec.structs import replace
 
 from acemq import (
     Ack,
     ClaimCheckCodec,
     EncryptedCodec,
     Envelope,
-    IdempotencyConflictError,
     JsonCodec,
     Keyring,
     MemoryPayloadStore,
     Message,
     MovableClock,
+    OutboxRecord,
     Topology,
     UnitOfWork,
     connect,
 )
+from acemq.core.doubts import OTHER_BODY, Doubt
+from acemq.core.notes import HASH_BYTES, body_hash
+from acemq.ops import outbox as ops
 from tests.stores.places import Place
 from tests.stores.relaying import EACH
 from tests.stores.shop import note, running
@@ -27,13 +31,12 @@ from tests.stores.shop import shop as shop
 ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
 
 
-async def check_second_sends(store, bind):
+async def check_second_sends(store, bind, caplog):
     async def send(id, payload, **options):
-        try:
-            record = await bound.send("q", payload, message_id=id, **options)
-        except IdempotencyConflictError as error:
-            return "refused" if error.key == id else error.key
-        return "written" if record.is_written else "skipped"
+        caplog.clear()
+        record = await bound.send("q", payload, message_id=id, **options)
+        assert record.id == id
+        return "written" if record.is_written else "kept" if "is not sent" in caplog.text else "skipped"
 
     async def sends(id, payloads, **options):
         return " ".join([await send(id, each, **options) for each in payloads])
@@ -45,26 +48,27 @@ async def check_second_sends(store, bind):
     async with connect("memory://", clock=MovableClock()) as mq:
         bound = bind(mq.outbox(store))
         for id, options in {**cases, "stored": {"codec": stored}, "inline": {"codec": inline}}.items():
-            assert await sends(id, payloads, **options) == "written skipped skipped refused", id
-        assert await sends("now", payloads, codec=ENCRYPTED) == "skipped skipped skipped refused"
-        assert await send("now", payloads[0], delay=60) == "refused"
+            assert await sends(id, payloads, **options) == "written skipped skipped kept", id
+        assert await sends("now", payloads, codec=ENCRYPTED) == "skipped skipped skipped kept"
+        assert await send("now", payloads[0], delay=60) == "kept"
         assert [await send("later", 1, delay=each) for each in (60, 60, 90, 0)] == [
-            *("written", "skipped", "skipped", "refused")
+            *("written", "skipped", "skipped", "kept")
         ]
-        assert await send("later", 2, delay=60) == "refused"
-        assert [await send("moved", 1, delay=each) for each in (3600, 3590, 600)] == ["written", "skipped", "refused"]
+        assert await send("later", 2, delay=60) == "kept"
+        assert [await send("moved", 1, delay=each) for each in (3600, 3590, 600)] == ["written", "skipped", "kept"]
 
 
 @EACH
-async def test_a_repeat_is_skipped_other_work_is_refused_and_the_transaction_goes_on(place):
+async def test_a_repeat_is_skipped_other_work_is_kept_and_the_transaction_goes_on(place, caplog):
     store = await place.outbox()
     async with place.session() as session, session.begin():
-        await check_second_sends(store, lambda outbox: outbox.bind(session))
-    assert await store.pending_count() == 7
+        await check_second_sends(store, lambda outbox: outbox.bind(session), caplog)
+    status = await store.status()
+    assert (status.pending - status.retired, status.retired) == (7, 10)
 
 
-async def test_the_store_in_memory_does_the_same():
-    await check_second_sends(await Place().outbox(), lambda outbox: outbox.bind(None))
+async def test_the_store_in_memory_does_the_same(caplog):
+    await check_second_sends(await Place().outbox(), lambda outbox: outbox.bind(None), caplog)
 
 
 @EACH
@@ -77,8 +81,8 @@ async def test_a_synchronous_send_compares_an_encrypted_body_too(place, mq, firs
 
     async with place.session() as session, session.begin():
         assert [await session.run_sync(send, 500, each) for each in (first, ENCRYPTED)] == [True, False]
-        with pytest.raises(IdempotencyConflictError, match="Give other work an id of its own"):
-            await session.run_sync(send, 300)
+        assert [await session.run_sync(send, 300) for _ in range(2)] == [False, False]
+    assert [ENCRYPTED.decode(each.body, int) for each in await outbox.store.retired()] == [300]
 
 
 @EACH
@@ -93,8 +97,59 @@ async def test_a_timer_that_has_fired_is_compared_by_its_due_time(place):
         await send(60)
         await store.release_due(datetime(2027, 1, 1, tzinfo=UTC) + timedelta(days=1), 10)
         assert not (await send(60)).is_written
-        with pytest.raises(IdempotencyConflictError, match="message cart-7 to queue 'q' is not written"):
-            await send(90)
+        assert await store.retired() == []
+        assert not (await send(90)).is_written
+    (kept,) = await store.retired()
+    assert kept.due_at is None
+    assert "message cart-7 with another body or due time; it was to be due at" in kept.last_error
+
+
+@EACH
+async def test_a_doubtful_send_waits_for_its_release_and_holds_nothing_back(place, mq, caplog):
+    store = await place.outbox()
+    for id, cents in (("évt-1", 5), ("évt-1", 6), ("évt-1", 6), ("evt-2", 7)):
+        async with place.session() as session, session.begin():
+            await mq.outbox(store).bind(session).send("q", cents, key="k", message_id=id)
+    store.max_attempts = 1_000  # A relay may allow more attempts than the writer.
+    (kept,) = await store.retired()
+    forced = Doubt(OTHER_BODY, body_hash(b"6")[:HASH_BYTES].hex()).forced_id("évt-1")
+    assert (kept.id, kept.headers["x-acemq-id"], kept.key) == (forced, forced, None)
+    assert caplog.text.count(f"`acemq outbox release {forced}`") == caplog.text.count(f"discard {forced} --reason") == 1
+
+    async def relayed():
+        bodies = []
+        while (batch := await store.claim(10)).records:
+            await store.published([each.id for each in batch.records], batch.token)
+            bodies += [each.body for each in batch.records]
+        return bodies
+
+    assert await relayed() == [b"5", b"7"]
+    ids, left_out = await ops.all_to_release(store)
+    assert (ids, "leaves 1 record that may repeat" in left_out) == ([], True)
+    assert await store.release(forced)
+    assert await relayed() == [b"6"]
+
+
+@EACH
+async def test_a_rollback_takes_a_doubtful_send_back(place, mq):
+    outbox = mq.outbox(await place.outbox())
+    for cents, end in ((5, "commit"), (6, "rollback")):
+        async with place.session() as session:
+            await outbox.bind(session).send("q", cents, message_id="evt-1")
+            await getattr(session, end)()
+    assert await outbox.store.pending_count() == 1
+
+
+async def test_a_release_of_all_reaches_the_records_behind_many_doubtful_ones(mq, monkeypatch):
+    monkeypatch.setattr(ops, "MAX_MESSAGES", 2)
+    store = await Place().outbox()
+    for cents in range(6):
+        await mq.outbox(store).bind(None).send("q", cents, message_id="evt-1")
+    late = datetime.now(UTC) + timedelta(days=1)
+    await store.add(replace(failed := OutboxRecord.of("", "q", 1), attempts=store.max_attempts, created_at=late))
+    preview = await ops.preview(store, "release")
+    assert await ops.ids_in(store, preview.scope) == (await ops.all_to_release(store))[0] == [failed.id]
+    assert "leaves 5 records" in preview.left_out
 
 
 @EACH

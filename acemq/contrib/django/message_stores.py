@@ -280,6 +280,10 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
         store = self.table_owner if self._of_test is None else self._writer
         store.add_on(connection, record)
 
+    def add_retired_sync(self, record: OutboxRecord, within: Any, /) -> bool:
+        with self._joining(within) as database:
+            return self._writer.add_retired_sync(record, database)
+
     def body_of_sync(self, id: str, within: Any, /) -> bytes | None:
         with self._joining(within) as database:
             return self._writer.body_of_sync(id, database)

@@ -107,7 +107,7 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
         back=visit.tree or act.back(visit.fields),
         inputs=[*act.inputs, FORCE] if preview.needs_force else act.inputs,
         words=preview.words,
-        warning=force_warning(preview.needs_force),
+        warning=force_warning(preview.needs_force) or preview.left_out,
     )
     status = trouble.status if trouble else 200
     return visit.page(

@@ -87,6 +87,8 @@ class Preview[T](msgspec.Struct, frozen=True, kw_only=True):
     """The ticked rows that it has counted, if the scope cannot tell them from the other ticked rows."""
     needs_force: Mapping[str, int] = {}
     """Messages that a replay leaves without force, by reason."""
+    left_out: str | None = None
+    """A sentence about the items that an act on all of them leaves."""
 
     @property
     def words(self) -> str:

@@ -79,6 +79,13 @@ class MemoryOutboxStore:
             wake()
         return True
 
+    async def add_retired(self, record: OutboxRecord, within: object = None, /) -> bool:
+        """Called by a send whose id exists with another body or due time."""
+        return self.add_retired_sync(record, within)
+
+    def add_retired_sync(self, record: OutboxRecord, within: object = None, /) -> bool:
+        return record.id not in self._rows and self.add_sync(record, within)
+
     async def body_of(self, id: str, within: object = None, /) -> bytes | None:
         """Called by a send whose id exists."""
         return self.body_of_sync(id, within)

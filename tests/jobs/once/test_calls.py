@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Depends, Saga
+from acemq import Depends, RetryPolicy, Saga
 from acemq.jobs import BlockingJobs, JobContext
 from acemq.testing import JobsHarness
 from tests.jobs.once.conftest import entry, of_each_kind
@@ -88,6 +88,25 @@ async def test_the_repeat_after_a_deadlock_gets_unchanged_arguments(shop, role):
     task = shop.jobs.task("book")(book) if role == "task" else shop.jobs.saga(Saga("pay", list[str]).step("book", book))
     await shop.run(task, ["a", "b"])
     assert (shop.calls, shop.entries()) == ([["a", "b"], ["a", "b"]], ["a", "b"])
+
+
+@pytest.mark.short(1)
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+@of_each_kind
+@as_step_or_task
+async def test_a_deadlock_repeats_a_step_but_no_task_with_a_single_attempt(shop, kind, role):
+    def deadlock_at_first(session):
+        if len(shop.calls) == 1:
+            session.execute(sa.text(DEADLOCK))
+
+    book = shop.booking(kind, deadlock_at_first)
+
+    async def flow(job: JobContext, label: str) -> str:
+        return await job.step("book", book, label)
+
+    job = await shop.run(shop.jobs.task("pay", retry=RetryPolicy.none())(flow if role == "step" else book), "a")
+    expected = ("succeeded", ["a", "a"], ["a"]) if role == "step" else ("dead", ["a"], [])
+    assert (job.state, shop.calls, shop.entries()) == expected
 
 
 @as_step_or_task

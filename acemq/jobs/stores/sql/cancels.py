@@ -13,13 +13,13 @@ import sqlalchemy as sa
 from acemq.jobs.formats.headers import SAGA_HEADER
 from acemq.jobs.formats.saga_log import has_begun
 from acemq.jobs.stores.rules import storable
-from acemq.jobs.stores.sql import dead, reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
 from acemq.jobs.values import Actor, CancelResult, DeadReason, Requeue
+lazy from acemq.jobs.stores.sql import dead, reading  # Both import the fetch, which imports this module.
 
 
 def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:

@@ -100,6 +100,10 @@ class OutboxInserts:
                 self._values = self._values.replace(f":{given}", f"CONVERT(:{given} USING utf8mb4)")
 
         self.add = self._insert(f"VALUES ({self._values})")
+        self.add_retired = self._insert(
+            f"VALUES ({self._values}, :attempts, :error)",
+            columns=f"{_COLUMNS}, attempts, last_error",
+        )
         self.add_keyed = self._add_keyed()
         """The inserts for a record with a key. On MySQL, the second and third serve a table of slots that lacks one or
         two ranges. An insert adds no row there if one of its slots is missing."""
@@ -153,8 +157,8 @@ class OutboxInserts:
             f"SELECT slot FROM {self._slots} FORCE INDEX (PRIMARY) WHERE slot IN ({numbers}) ORDER BY slot {mode}"
         )
 
-    def _insert(self, source: str, locking: str = "") -> TextClause:
-        insert = f"INSERT INTO {self._table} ({_COLUMNS}) {source}"
+    def _insert(self, source: str, locking: str = "", columns: str = _COLUMNS) -> TextClause:
+        insert = f"INSERT INTO {self._table} ({columns}) {source}"
         if self._kind != "mysql":
             insert += " ON CONFLICT (id) DO NOTHING"
         if self._kind == "postgresql":

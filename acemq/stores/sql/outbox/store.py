@@ -190,6 +190,17 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         """Called by `once`. It adds the record in a transaction that the inbox has begun in this database."""
         self._add([_check_record(record)], connection, connection)
 
+    async def add_retired(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
+        """Called by a send whose id exists with another body or due time."""
+        return await self._engine.callers.join(within, lambda connection, _: self._add_retired(record, connection))
+
+    def add_retired_sync(self, record: OutboxRecord, within: SyncTransaction, /) -> bool:
+        database = django.database_of(within)
+        if database is None:
+            return self._engine.callers.join_sync(within, lambda connection, _: self._add_retired(record, connection))
+        writer, execute = self._on_django(database)
+        return writer.add_retired(record, execute)
+
     async def body_of(self, id: str, within: AsyncTransaction, /) -> bytes | None:
         """Called by a send whose id exists."""
         return await self._engine.callers.join(within, lambda connection, _: self._body_of(id, connection))
@@ -270,6 +281,10 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
     def _query(self, connection: Connection, statement: TextClause, given: dict[str, Any]) -> Sequence[Sequence[Any]]:
         with self._engine.translate_errors(self._table):
             return execute_compiled(connection, statement, given).all()
+
+    def _add_retired(self, record: OutboxRecord, connection: Connection) -> bool:
+        writer, execute = self._on_connection(connection)
+        return writer.add_retired(record, execute)
 
     def _body_of(self, id: str, connection: Connection) -> bytes | None:
         writer, _ = self._on_connection(connection)

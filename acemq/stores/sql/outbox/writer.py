@@ -65,6 +65,12 @@ class RowWriter:
                 self._compare_with_stored(record, query)
         return added
 
+    def add_retired(self, record: OutboxRecord, execute: Execute) -> bool:
+        """Add a record without a key. Its error quotes an id, which the character set of a connection may lack."""
+        error = (record.last_error or "").encode("ascii", "backslashreplace").decode()
+        given = {**self._parameters(record), "attempts": record.attempts, "error": error}
+        return bool(execute(self._statements.add_retired, given))
+
     def body_of(self, id: str, query: Query) -> bytes | None:
         found = (row for statement in self._statements.read_body for row in query(statement, {"id": self._text(id)}))
         return next((bytes(body) for (body,) in found), None)

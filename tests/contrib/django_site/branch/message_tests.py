@@ -5,7 +5,6 @@ from datetime import timedelta
 from unittest import skipUnless
 from unittest.mock import patch
 
-import pytest
 from asgiref.sync import sync_to_async
 from bank.models import Booking, Deposit
 from bank.tasks import confirm
@@ -22,7 +21,6 @@ from acemq import (
     DbOutboxStore,
     EncryptedCodec,
     HandlerTypeError,
-    IdempotencyConflictError,
     JsonCodec,
     Keyring,
     Topology,
@@ -30,6 +28,7 @@ from acemq import (
 )
 from acemq.contrib import django as contrib
 from acemq.contrib.django.testing import TaskHarness
+from acemq.jobs import BlockingJobs
 from acemq.testing import MessageHarness
 from branch.held import locked, transfers
 from branch.messages import app, archive_outbox, batches, commits, endings, outbox, shares
@@ -88,15 +87,33 @@ class OnceCases:
             assert send(7) == [6]
         assert "moved to fees.parked: it may be a duplicate" in logs.output[0]
 
-    def test_the_outbox_refuses_other_work_under_a_known_id(self):
+    def test_the_outbox_keeps_other_work_under_a_known_id(self):
         encrypted = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
         for id, codec in (("fee-2", JsonCodec()), ("fee-3", encrypted)):
             with transaction.atomic():
                 send = outbox.bind_sync(connection).send
                 written = [send("fees", each, message_id=id, codec=codec).is_written for each in (5, 5)]
-                with pytest.raises(IdempotencyConflictError):
-                    send("fees", 6, message_id=id, codec=codec)
-            assert written == [True, False]
+                with self.assertLogs("acemq", "WARNING") as logs:
+                    written += [send("fees", 6, message_id=id, codec=codec).is_written for _ in range(2)]
+            assert written == [True, False, False, False]
+            assert ["acemq outbox release" in each for each in logs.output] == [True, False]
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT count(*) FROM acemq_outbox WHERE last_error IS NOT NULL")
+            assert cursor.fetchone()[0] == 2
+
+    def test_a_cancel_of_a_handler_commits_with_it(self):
+        job = contrib.enqueue(confirm.options(delay=3600), 1)
+
+        def cancel():
+            BlockingJobs(contrib.get_jobs()).cancel(job.id, by="fees")
+
+        def state():
+            return contrib.call_jobs(lambda jobs: jobs.get(job.id)).state
+
+        self.charge(lambda: (cancel(), fail()), cancel)
+        assert state() == "pending"
+        self.harness.advance(timedelta(minutes=5))
+        assert state() == "dead"
 
     def test_a_failing_key_is_held_and_then_runs_in_order(self):
         booked = Booking.objects.order_by("id").values_list("cents", flat=True)
