@@ -131,6 +131,23 @@ async def test_ticked_rows_change_alone_and_only_while_they_are_as_in_the_previe
     assert [each.id for each in await shop.outbox.retired(9)] == ["o-2"]
 
 
+async def test_a_release_of_all_records_leaves_one_that_may_be_a_repeat_and_says_so(calm_shop, amy):
+    outbox = calm_shop.outbox
+    await calm_shop.retire(1)
+    async with outbox.engine.begin() as connection:
+        for at in (1, 2):
+            await calm_shop.app.mq.outbox(outbox).bind(connection).send("orders", {"at": at}, message_id="evt-1")
+    assert "leaves each record that may be a repeat" in (await amy.open("outbox")).text
+    preview = await amy.open("acts/release-records", all=1)
+    assert "leaves 1 record that may repeat" in preview.text
+    await confirm(amy, preview, "release 1")
+    (kept,) = await outbox.retired(9)
+    assert "leaves 1 record that may repeat" in (await amy.open("acts/release-records", all=1)).text
+    assert "as new work" in (await amy.open(f"outbox/{kept.id}")).text
+    await confirm(amy, await amy.open("acts/release-records", id=kept.id), "release 1")
+    assert await outbox.retired(9) == []
+
+
 async def test_a_ticked_record_that_retires_after_the_preview_does_not_take_the_place_of_another(calm_shop, amy):
     outbox = calm_shop.outbox
     await calm_shop.retire(2)

@@ -3,13 +3,14 @@
 import asyncio
 from contextlib import suppress
 from contextvars import Context
+from inspect import iscoroutinefunction
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Ack, Depends, FatalError, Saga
+from acemq import Ack, App, Depends, FatalError, Saga
 from acemq.engine.consuming import adapt_handler
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, Until, current_job
 from acemq.testing import JobsHarness, message
@@ -36,8 +37,13 @@ async def handle(shop, kind, work, answer=None):
 
 
 async def deliver(shop, function):
-    async with asyncio.timeout(LIMIT):
-        return await adapt_handler(shop.app.once()(function), str)(message("a"))
+    """Without a consumer, a plain handler has an event loop of its own, which cannot use the asynchronous engine."""
+    app = shop.app if iscoroutinefunction(function) else App(database=shop.plain_engine)
+    handler = adapt_handler(app.once()(function), str)
+    async with asyncio.timeout(LIMIT.total_seconds()):
+        return await (
+            handler(message("a")) if iscoroutinefunction(function) else asyncio.to_thread(handler, message("a"))
+        )
 
 
 async def state_of(shop, job):

@@ -10,6 +10,7 @@ from bank.models import Booking, Deposit
 from bank.tasks import confirm
 from django.core import checks, mail
 from django.db import DatabaseError, connection, connections, transaction
+from django.tasks import task
 from django.test import TestCase, TransactionTestCase, override_settings
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
@@ -23,6 +24,7 @@ from acemq import (
     HandlerTypeError,
     JsonCodec,
     Keyring,
+    RetryPolicy,
     Topology,
     UnitOfWork,
 )
@@ -44,6 +46,23 @@ def fail():
 def execute(statement):
     with connection.cursor() as cursor:
         cursor.execute(statement)
+
+
+def deadlock():
+    execute("DO $$ BEGIN RAISE deadlock_detected; END $$")
+
+
+@task
+@app.once()
+def transfer():
+    return endings.pop(0)() if endings else None
+
+
+@task
+@contrib.task_options(retry=RetryPolicy.none())
+@app.once()
+def charge_card():
+    return endings.pop(0)() if endings else None
 
 
 class OnceCases:
@@ -228,8 +247,17 @@ class InTestCase(OnceCases, TestCase):
 class WithCommits(OnceCases, TransactionTestCase):
     @skipUnless(connection.vendor == "postgresql", "it raises the error with PL/pgSQL")
     def test_a_deadlock_uses_no_attempt(self):
-        self.charge(lambda: execute("DO $$ BEGIN RAISE deadlock_detected; END $$"))
+        self.charge(deadlock)
         assert self.effects() == ALL
+
+    @skipUnless(connection.vendor == "postgresql", "it raises the error with PL/pgSQL")
+    def test_a_deadlock_repeats_a_task_unless_its_program_has_chosen_a_single_attempt(self):
+        for each, status in ((transfer, "SUCCESSFUL"), (charge_card, "FAILED")):
+            endings.append(deadlock)
+            result = each.enqueue()
+            self.harness.run_until_idle()
+            result.refresh()
+            assert result.status == status
 
 
 class Databases(TestCase):
