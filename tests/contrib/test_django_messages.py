@@ -81,7 +81,7 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     bank.manage("migrate", "--run-syncdb")
     bank.manage("shell", "-c", CLIENT + "client.post('/deposits/real/1')")
     output = bank.manage("test", "bank", "branch.message_tests", "--noinput", BANK_APP="branch.messages.app")
-    assert "Ran 48 tests" in output
+    assert "Ran 47 tests" in output
     bank.manage("test", "branch.bare_tests")
     assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
 

@@ -23,6 +23,11 @@ def test_the_harness_leaves_the_same_rows(database, request):
 
 
 @pytest.mark.full
+def test_a_deadlock_repeats_a_task_unless_the_program_has_given_it_a_single_attempt(postgres_url):
+    run(postgres_url, "from depot import deadlocks; deadlocks.check(work)")
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("database", SERVERS)
 def test_a_block_with_a_step_may_outlast_the_lease(database, request):
     run(url := new_database(request, database), "steps.long.enqueue(9); work(heartbeat=1, heartbeat_timeout=5)")

@@ -134,9 +134,8 @@ async def test_ticked_rows_change_alone_and_only_while_they_are_as_in_the_previe
 async def test_a_release_of_all_records_leaves_one_that_may_be_a_repeat_and_says_so(calm_shop, amy):
     outbox = calm_shop.outbox
     await calm_shop.retire(1)
-    async with outbox.engine.begin() as connection:
-        for at in (1, 2):
-            await calm_shop.app.mq.outbox(outbox).bind(connection).send("orders", {"at": at}, message_id="evt-1")
+    for at in (1, 2):
+        await calm_shop.app.mq.outbox(outbox).bind(None).send("orders", {"at": at}, message_id="evt-1")
     assert "leaves each record that may be a repeat" in (await amy.open("outbox")).text
     preview = await amy.open("acts/release-records", all=1)
     assert "leaves 1 record that may repeat" in preview.text

@@ -10,7 +10,6 @@ from bank.models import Booking, Deposit
 from bank.tasks import confirm
 from django.core import checks, mail
 from django.db import DatabaseError, connection, connections, transaction
-from django.tasks import task
 from django.test import TestCase, TransactionTestCase, override_settings
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
@@ -24,7 +23,6 @@ from acemq import (
     HandlerTypeError,
     JsonCodec,
     Keyring,
-    RetryPolicy,
     Topology,
     UnitOfWork,
 )
@@ -46,23 +44,6 @@ def fail():
 def execute(statement):
     with connection.cursor() as cursor:
         cursor.execute(statement)
-
-
-def deadlock():
-    execute("DO $$ BEGIN RAISE deadlock_detected; END $$")
-
-
-@task
-@app.once()
-def transfer():
-    return endings.pop(0)() if endings else None
-
-
-@task
-@contrib.task_options(retry=RetryPolicy.none())
-@app.once()
-def charge_card():
-    return endings.pop(0)() if endings else None
 
 
 class OnceCases:
@@ -247,17 +228,8 @@ class InTestCase(OnceCases, TestCase):
 class WithCommits(OnceCases, TransactionTestCase):
     @skipUnless(connection.vendor == "postgresql", "it raises the error with PL/pgSQL")
     def test_a_deadlock_uses_no_attempt(self):
-        self.charge(deadlock)
+        self.charge(lambda: execute("DO $$ BEGIN RAISE deadlock_detected; END $$"))
         assert self.effects() == ALL
-
-    @skipUnless(connection.vendor == "postgresql", "it raises the error with PL/pgSQL")
-    def test_a_deadlock_repeats_a_task_unless_its_program_has_chosen_a_single_attempt(self):
-        for each, status in ((transfer, "SUCCESSFUL"), (charge_card, "FAILED")):
-            endings.append(deadlock)
-            result = each.enqueue()
-            self.harness.run_until_idle()
-            result.refresh()
-            assert result.status == status
 
 
 class Databases(TestCase):
