@@ -14,12 +14,11 @@ from acemq._util.aio.no_loop import run_at_once
 from acemq._util.inspection import implements
 from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
-from acemq.jobs.formats.headers import SAGA_HEADER
-from acemq.jobs.formats.saga_log import has_begun
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.memory.rows import JobRow
 from acemq.jobs.stores.port import JoiningJobStore
 from acemq.jobs.stores.rules import check_new_jobs
+from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.signals import accept
 from acemq.jobs.tasks.runtime import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop

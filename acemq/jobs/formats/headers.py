@@ -17,8 +17,6 @@ MAX_HEADER_CHARACTERS = 1_024
 
 REDACT_HEADER = "redact"
 """Names the redacted arguments, so that programs without the task hide them too."""
-SAGA_HEADER = "acemq-saga"
-"""Marks the job of a saga, so that programs without the task treat it as one."""
 VERSION_HEADER = "acemq-version"
 """Has the version of the task that has enqueued the job, unless that is 1."""
 QUEUE_OF_TASK_HEADER = "acemq-queue-of-task"

@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
-from acemq.jobs.formats.headers import SAGA_HEADER
+from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState
 
 SAGA_STEP_NAME_LIMIT = 90
@@ -23,8 +23,6 @@ type SagaStepState = Literal["done", "failed", "stopped", "undone", "unresolved"
 
 BEGAN_STEP = "0. began"
 """Records the start of a saga that has a timeout."""
-IN_STEP = "step "
-"""Begins the text of a run that has ended within a step."""
 
 _ENTRY = re.compile(rf"([0-9]+)\. ({'|'.join(get_args(SagaStepState.__value__))}) (.+) \(attempt ([0-9]+)\)", re.DOTALL)
 
@@ -49,17 +47,6 @@ def log_of(recorded: Iterable[str]) -> list[LogEntry]:
 
 def is_saga(job: JobRecord) -> bool:
     return SAGA_HEADER in job.headers
-
-
-def has_begun(runs: Iterable[AttemptRecord]) -> bool:
-    """Whether a step may have had an effect, also one without a record.
-
-    A run that has expired, or has snoozed outside a step, has called none.
-    """
-    return any(
-        (run.text or "").startswith(IN_STEP) if run.outcome == "snoozed" else run.reason is not DeadReason.EXPIRED
-        for run in runs
-    )
 
 
 class SagaProgress(msgspec.Struct, frozen=True):

@@ -6,8 +6,8 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from acemq.jobs.formats.saga_log import IN_STEP
 from acemq.jobs.limits import ERROR_LIMIT, TRACEBACK_LIMIT, cut
+from acemq.jobs.stores.saga_marks import IN_STEP
 from acemq.jobs.values import AttemptRecord, FailureText, JobRecord, JobView
 
 _MAX_OWN_CHARACTERS = 400

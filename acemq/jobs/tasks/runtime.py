@@ -21,11 +21,12 @@ from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
 from acemq.core.run_transaction import RunTransaction
 from acemq.engine.telemetry import Reporter
 from acemq.errors import LoopError, StoreError, StoreUnavailableError
-from acemq.jobs.formats.saga_log import has_begun, is_saga
+from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import JoiningJobStore
+from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.records import readable

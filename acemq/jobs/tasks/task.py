@@ -29,7 +29,7 @@ from acemq.errors import (
     JobRefusedError,
     TaskDefinitionError,
 )
-from acemq.jobs.formats.headers import REDACT_HEADER, SAGA_HEADER, VERSION_HEADER, check_headers, option_headers
+from acemq.jobs.formats.headers import REDACT_HEADER, VERSION_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
     BATCH_LIMIT,
     CREATED_BY_LIMIT,
@@ -47,6 +47,7 @@ from acemq.jobs.limits import (
     check_span,
     check_text,
 )
+from acemq.jobs.stores.saga_marks import SAGA_HEADER
 from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.context import DirectCall, JobContext

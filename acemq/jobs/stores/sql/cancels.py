@@ -10,9 +10,8 @@ from collections.abc import Iterable
 
 import sqlalchemy as sa
 
-from acemq.jobs.formats.headers import SAGA_HEADER
-from acemq.jobs.formats.saga_log import has_begun
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, to_headers

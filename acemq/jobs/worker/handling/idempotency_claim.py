@@ -8,10 +8,10 @@ from typing import Any
 from acemq._util.inspection import implements
 from acemq.core.clock import check_duration
 from acemq.errors import FatalError, StoreError
-from acemq.jobs.formats.saga_log import has_begun
 from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.stores.port import AliasClaims
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import JobIdempotency, Task
 from acemq.jobs.values import CompletedKey, FetchedJob, JobClaim, KeptResult, Snooze, Succeed

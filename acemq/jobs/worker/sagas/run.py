@@ -28,10 +28,11 @@ from acemq.errors import (
 )
 from acemq.jobs.formats.headers import timeout_of
 from acemq.jobs.formats.notes import Stamp
-from acemq.jobs.formats.saga_log import BEGAN_STEP, IN_STEP, LogEntry, SagaStepState, has_begun, log_of
+from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, SagaStepState, log_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.saga_marks import IN_STEP, has_begun
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.tasks.context import within_step
 from acemq.jobs.tasks.deaths import error_line
