@@ -123,7 +123,12 @@ class Evidence(msgspec.Struct, frozen=True):
         claiming = self.receivers.claiming_of(visit.queue, visit.type)
         if claiming is not None and not claiming.has_default_key:
             return None  # The program's own key for another message may look like the default key of this one.
-        return self.claims.get(visit.claim_key)
+        claim = self.claims.get(visit.claim_key)
+        if claim is None or claim.ended_at is None or not visit.rows:
+            return claim
+        # An id may be used again after the retention, so an ended claim counts only for an earlier message.
+        sent_at = max(filter(None, (each.first_seen for each in visit.rows)), default=None)
+        return claim if sent_at is not None and sent_at < claim.ended_at else None
 
     def _by_claim(self, visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome | None:
         match claim.state:
@@ -192,8 +197,8 @@ class Evidence(msgspec.Struct, frozen=True):
             return "the claims of its handler were not read"
         if visit.claim_key in self.claims and self.claims[visit.claim_key].state == "expired":
             return "its claim has expired, and proves nothing any more"
-        if sent_at is None or self.now - sent_at >= claiming.retention:
-            return "it is older than the retention of its claim"
+        if sent_at is None or self.now - sent_at >= claiming.retention + claiming.inbox.max_wait:
+            return "it is so old that its claim may have been deleted"
         return None
 
 

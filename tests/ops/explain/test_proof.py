@@ -134,9 +134,9 @@ async def test_a_key_of_the_program_is_not_taken_for_that_of_another_message(ser
 @pytest.mark.parametrize(
     ("change", "note"),
     [
-        ("UPDATE acemq_idempotency SET expires_at = recorded_at", "its claim has expired"),
+        ("UPDATE acemq_idempotency SET state = 'CLAIMED', expires_at = recorded_at", "its claim has expired"),
         ("UPDATE acemq_idempotency SET expires_at = 0", "its claim has expired"),
-        ("DELETE FROM acemq_idempotency", "older than the retention"),
+        ("DELETE FROM acemq_idempotency", "its claim may have been deleted"),
     ],
     ids=["expired", "undone", "purged"],
 )
@@ -146,8 +146,26 @@ async def test_an_expired_claim_proves_neither_that_it_was_handled_nor_that_it_w
         await service.send("payments", 5, "p-1")
         await service.until("p-1", "payments: handled")
         await service.execute(change)
-        await service.execute("UPDATE acemq_outbox SET created_at = created_at - 3600000")
+        await service.execute("UPDATE acemq_outbox SET created_at = created_at - 31 * 86400000")
         assert note in await note_of(service, "p-1", "published")
+
+
+async def test_a_claim_is_trusted_for_its_retention_and_max_wait(service):
+    pay_with(service, retention=3_600)
+    async with service.running():
+        await service.send("payments", 5, "p-1")
+        await service.until("p-1", "payments: handled")
+        await service.execute("UPDATE acemq_idempotency SET expires_at = recorded_at + 1")
+        await asyncio.sleep(0.01)
+        await service.until("p-1", "payments: handled")
+
+        # This claim has ended before the message was sent, so it is that of an earlier one with the same id.
+        await service.execute("UPDATE acemq_idempotency SET expires_at = recorded_at - 60000")
+        await service.until("p-1", "payments: waiting")
+
+        await service.execute("DELETE FROM acemq_idempotency")
+        await service.execute("UPDATE acemq_outbox SET created_at = created_at - 30 * 86400000")
+        await service.until("p-1", "payments: waiting")
 
 
 async def test_the_queue_of_another_service_is_named_as_out_of_sight(service):

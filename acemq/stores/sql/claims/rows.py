@@ -10,7 +10,7 @@ from sqlalchemy import Connection, Row
 from acemq.core.claims.claim_fingerprints import BODY, kind_of
 from acemq.core.envelope import from_millis
 from acemq.stores.sql.claims.refusals import StoredRefusal
-from acemq.stores.sql.claims.statements import CONFIRMED, REFUSED, IdempotencyStatements
+from acemq.stores.sql.claims.statements import CLAIMED, REFUSED, IdempotencyStatements
 
 KEYS_PER_STATEMENT = 500
 
@@ -19,12 +19,14 @@ class StoredClaim(msgspec.Struct, frozen=True):
     """What the row of one key says."""
 
     state: Literal["running", "handled", "refused", "expired"]
-    """An expired row proves nothing: its claim may have been undone, and its key is free for another message."""
+    """An expired row proves nothing: it is a lease that has run out, or a claim that was undone."""
     at: datetime
     """When the key was claimed, by the clock of the database. For `once`, that is the beginning of the run."""
     note: bytes | None = None
     """The `note_of` the body that was handled."""
     refusal: StoredRefusal | None = None
+    ended_at: datetime | None = None
+    """The end of its retention, if that has passed. The row says nothing about a message that was sent since."""
 
 
 def read_claims(connection: Connection, sql: IdempotencyStatements, keys: Collection[str]) -> dict[str, StoredClaim]:
@@ -42,10 +44,9 @@ def read_claims(connection: Connection, sql: IdempotencyStatements, keys: Collec
 def _claim_in(row: Row[Any]) -> StoredClaim:
     at = from_millis(row.recorded_at)
     fingerprint = b"" if row.fingerprint is None else bytes(row.fingerprint)
-    if not row.is_live:
-        return StoredClaim("expired", at)
+    if row.state == CLAIMED or not row.expires_at:
+        return StoredClaim("running" if row.is_live else "expired", at)
+    ended_at = None if row.is_live else from_millis(abs(row.expires_at))
     if row.state == REFUSED:
-        return StoredClaim("refused", at, refusal=StoredRefusal.read(fingerprint))
-    if row.state == CONFIRMED:
-        return StoredClaim("handled", at, note=fingerprint if kind_of(fingerprint) == BODY else None)
-    return StoredClaim("running", at)
+        return StoredClaim("refused", at, refusal=StoredRefusal.read(fingerprint), ended_at=ended_at)
+    return StoredClaim("handled", at, note=fingerprint if kind_of(fingerprint) == BODY else None, ended_at=ended_at)
