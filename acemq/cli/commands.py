@@ -455,9 +455,11 @@ def doctor(
     checks = list(found.checks)
     if found.answered:
         with suppress(ImportError):  # The extra `sql` is not installed.
+            from acemq.ops.setup.claim_sizes import check_claim_sizes
             from acemq.ops.setup.poolers import check_poolers
 
             checks += run_in_chosen_loop(check_poolers(finder.databases(), broker.timeout))
+            checks += run_in_chosen_loop(check_claim_sizes(finder.program, finder.databases(), broker.timeout))
     output.json_items("doctor", checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
     rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in checks]
     output.table(("CHECK", "VERDICT", "DETAIL"), rows)

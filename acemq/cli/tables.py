@@ -23,6 +23,7 @@ from acemq.cli.settings import named_broker_url, named_database_url, unnamed_dat
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.setup.databases import check_database_url
+lazy from acemq.ops.setup.claim_sizes import ClaimsSize, claim_sizes
 lazy from acemq.ops.setup.tables import Part, TablesReport, examine, sql_of
 
 tables = typer.Typer(
@@ -80,16 +81,18 @@ class TablesAccess(Access):
             )
         return parts
 
-    def examine(self, *, create: bool) -> list[TablesReport]:
+    def examine(self, *, create: bool) -> tuple[list[TablesReport], list[ClaimsSize]]:
+        """Only a check reads the sizes."""
         parts = self.parts()
 
-        async def run() -> list[TablesReport]:
-            return [await examine(part, within=self.timeout, create=create) for part in parts]
+        async def run() -> tuple[list[TablesReport], list[ClaimsSize]]:
+            reports = [await examine(part, within=self.timeout, create=create) for part in parts]
+            return reports, [] if create else await claim_sizes(parts, self.timeout)
 
-        reports = run_in_chosen_loop(run())
+        reports, sizes = run_in_chosen_loop(run())
         rows = [(each.part, each.state, each.table, each.database) for each in reports]
         self.output.table(("part", "state", "table", "database"), rows)
-        return reports
+        return reports, sizes
 
 
 def _objects_of(where: str) -> list[object]:
@@ -118,7 +121,7 @@ def _returns_none(function: Callable[[], object]) -> bool:
 def create_tables(access: TablesAccess) -> None:
     """Create the tables, or add what this version needs. Safe to repeat."""
     began = time.monotonic()
-    reports = access.examine(create=True)
+    reports, _ = access.examine(create=True)
     changed = sum(each.state != "ready" for each in reports)
     took = timedelta(seconds=time.monotonic() - began)
     access.output.json_result(changed, skipped={}, took=took, items=reports)
@@ -136,9 +139,14 @@ def print_tables(access: TablesAccess) -> None:
 
 @command(tables, "check", example="acemq tables check --database postgresql://shop@db/shop")
 def check_tables(access: TablesAccess) -> None:
-    """Check that the tables exist, fit this version, and are not ahead of their sequences. Changes nothing."""
-    reports = access.examine(create=False)
-    access.output.json_items("tables.check", reports)
+    """Check that the tables exist, fit this version, and are not ahead of their sequences. Changes nothing.
+
+    It also prints the size that the table of claims will reach.
+    """
+    reports, sizes = access.examine(create=False)
+    access.output.json_items("tables.check", reports, claim_sizes=sizes)
+    for each in sizes:
+        access.output.line(f"{each.text}.")
     if problems := [f"{each.part}: {each.detail}" for each in reports if each.state != "ready"]:
         access.output.hint("\n".join(("", *problems)))
         raise typer.Exit(ExitCode.ATTENTION)

@@ -4,6 +4,7 @@ import asyncio
 import os
 from collections.abc import Iterable
 from contextlib import nullcontext
+from datetime import timedelta
 from functools import partial
 from typing import Any, Literal, Protocol, cast
 
@@ -93,8 +94,17 @@ def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part
         elif hasattr(kind, "table_owner"):  # a store of Django, which has another one behind it
             found += parts_among([cast("Any", each).table_owner], None)
         found += [(name, cast("TableOwner", each)) for name, store in _STORES.items() if issubclass(kind, store)]
-    # Several stores may have the same tables.
-    return list({(_database_of(owner), _table_of(owner)): (name, owner) for name, owner in found}.values())
+    # Several stores may have the same tables. For a table of claims, the shortest `max_wait` counts.
+    by_table = dict[tuple[str, str], Part]()
+    for name, owner in found:
+        place = _database_of(owner), _table_of(owner)
+        if place not in by_table or _max_wait_of(owner) <= _max_wait_of(by_table[place][1]):
+            by_table[place] = name, owner
+    return list(by_table.values())
+
+
+def _max_wait_of(owner: TableOwner) -> timedelta:
+    return owner.max_wait if isinstance(owner, DbIdempotencyStore) else timedelta()
 
 
 def sql_of(part: Part) -> str:
