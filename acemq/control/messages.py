@@ -60,6 +60,8 @@ class Request(Addressed, frozen=True, kw_only=True):
     """Time of the halt, which tells two messages with one id apart. `None`: any."""
     offset: int | None = None
     """Entry of a stream."""
+    force: bool = False
+    """For `resume_partition`. Version 0.8 ignores it, and its answer lacks `is_forced`."""
 
     @property
     def subject(self) -> str:
@@ -94,6 +96,7 @@ class ActAnswer(msgspec.Struct, frozen=True):
     body: bytes = b""
     """For `show_message`, the beginning of the body as the broker has it, so an encrypted one stays encrypted."""
     content_type: str | None = None
+    is_forced: bool = False
 
 
 class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -145,6 +148,11 @@ class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):
     waiting: int | None = None
     """Messages behind this one. `None`: the process does not know."""
     raised_in: str | None = None
+    needs_force: bool = False
+
+    @property
+    def is_parked_by_skip(self) -> bool:
+        return self.is_undecodable or self.needs_force
 
 
 class HeldKeyStatus(HaltStatus, frozen=True, kw_only=True):

@@ -118,6 +118,7 @@ class Message[T]:
         "_headers",
         "_payload",
         "_state",
+        "_wire_headers",
         "delivery",
         "is_over",
         "listeners",
@@ -135,6 +136,7 @@ class Message[T]:
         self._envelope: Envelope | None = None
         self._headers: Headers | None = None
         self._state: dict[str, Any] | None = None
+        self._wire_headers: Headers | None = None
         self.listeners: list[Callable[[SettlementResult], None]] | None = None
         self.plain_hashes: PlainHashes | None = None
         """Lets a claim compare a body that is encrypted or in a payload store; for the library itself."""
@@ -168,8 +170,13 @@ class Message[T]:
 
     @property
     def wire_headers(self) -> Headers:
-        """All headers as they arrived."""
-        return self.delivery.headers
+        """All headers as they arrived, and that of a forced resume."""
+        return self._wire_headers or self.delivery.headers
+
+    def force(self, at: int) -> None:
+        """Let the age count from this time, also in later steps, as a forced replay does; for the library itself."""
+        self._wire_headers = {**self.delivery.headers, h.FORCED_AT: at}
+        self._envelope = self.envelope.replace(carried=h.carried(self._wire_headers))
 
     @property
     def queue(self) -> str:

@@ -63,7 +63,9 @@ class Repairs:
             yield Repair("Release…", act("release-records", id=packed(step.arguments[0])), "preview")
         elif (stop := outcome.stop) is not None:
             target = {"queue": stop.queue, "partition": stop.partition, "message": packed(stop.message_id)}
-            if outcome.state == "held":
+            if "--force" in step.options:
+                yield Repair("Force the backlog…", act("force-backlog", **target), "preview")
+            elif outcome.state == "held":
                 yield Repair("Resume the key", act("resume-key", **target), "post")
             elif outcome.state == "halted":
                 yield Repair(f"Resume partition {stop.partition}", act("resume-partition", **target), "post")

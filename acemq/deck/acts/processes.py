@@ -7,6 +7,7 @@ from urllib.parse import unquote
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
+from acemq.control.messages import HaltStatus, HeldKeyStatus
 from acemq.deck.acts.single import ActForm, SingleAct, check_words
 from acemq.deck.addresses import address, packed
 from acemq.deck.formats import cut
@@ -17,9 +18,11 @@ from acemq.ops.processes.control import NO_ANSWER_TEXT, ControlResult
 from acemq.ops.processes.stopped_messages import read_body_before_skip
 
 SKIP_WORDS = "skip 1"
+FORCE_WORDS = "force"
 _NOT_CONSUMED = "No process that has answered consumes this queue. Nothing was changed."
 _NOT_HALTED = "The partition is no longer halted at this message. Nothing was changed."
 _NOT_HELD = "No process holds a key at this message any more. Nothing was changed."
+_NOT_STOPPED_HERE = "No partition or key waits at this message any more. Nothing was changed."
 _NOT_STOPPED = "No reader is stopped at this offset any more. Nothing was changed."
 MAX_OFFSET = 2**63 - 2
 
@@ -45,7 +48,32 @@ async def _resume_key(visit: Visit) -> Response:
     return await _send(visit, partial(control.resume_partition, partition=partition, message_id=id), done, _NOT_HELD)
 
 
-async def _skip_form(visit: Visit) -> ActForm:
+async def _force_form(visit: Visit) -> ActForm:
+    stop = await _stop_named(visit)
+    if isinstance(stop, HeldKeyStatus):
+        place = "an unnamed key" if stop.key is None else f"key {cut(stop.key)}"
+    else:
+        place = f"partition {stop.partition}"
+    return ActForm(
+        heading=f"Force the backlog of {stop.name}, {place}",
+        lead=f"Message {cut(stop.message_id)} waits: {cut(stop.error)}. "
+        "It and the messages behind it run in their order, until they have caught up.",
+        button="Force",
+        to=address("acts", "force-backlog", queue=stop.name, partition=stop.partition, message=packed(stop.message_id)),
+        back=address("queues", "ordered", stop.name),
+        words=FORCE_WORDS,
+        warning="A duplicate in this backlog may run again. First check that the work is not done.",
+    )
+
+
+async def _force(visit: Visit) -> Response:
+    check_words(visit, FORCE_WORDS)
+    partition, id = _halt_named(visit)
+    force = partial(control.resume_partition, partition=partition, message_id=id, force=True)
+    return await _send(visit, force, "The backlog runs in {}, unchecked until it has caught up.", _NOT_STOPPED_HERE)
+
+
+async def _stop_named(visit: Visit) -> HaltStatus:
     name = visit.fields.required("queue")
     (partition, id) = _halt_named(visit)
     processes = (await visit.snapshot()).processes
@@ -53,7 +81,13 @@ async def _skip_form(visit: Visit) -> ActForm:
     stops = {(each.name, each.partition, each.message_id): each for each in skippable}
     if (halt := stops.get((name, partition, id))) is None:
         raise HTTPException(409, _NOT_HALTED)
-    ending = "parked" if halt.is_undecodable else "dlq"
+    return halt
+
+
+async def _skip_form(visit: Visit) -> ActForm:
+    halt = await _stop_named(visit)
+    name, partition, id = halt.name, halt.partition, halt.message_id
+    ending = "parked" if halt.is_parked_by_skip else "dlq"
     return ActForm(
         heading=f"Skip 1 message of {name}, partition {partition}",
         lead=f"Message {cut(id)} has failed with: {cut(halt.error)}. "
@@ -125,6 +159,7 @@ async def _send(visit: Visit, act: Callable[..., Awaitable[ControlResult]], done
     names = [str(each.process) for each in result.having("done")]
     who = names[0] if len(names) == 1 else f"{len(names):,} processes"
     said = [done.format(who)] if names else []
+    said += [f"{each.process}: {each.detail}." for each in result.having("done") if each.detail]
     return visit.done(address("queues", "broker", queue), " ".join((*said, *others, *begun)))
 
 
@@ -133,6 +168,7 @@ ACTS = {
     "resume-consumers": SingleAct(_resume),
     "resume-partition": SingleAct(_resume_partition),
     "resume-key": SingleAct(_resume_key),
+    "force-backlog": SingleAct(_force, _force_form),
     "skip-message": SingleAct(_skip, _skip_form, "purge"),
     "resume-reader": SingleAct(_resume_reader),
     "skip-entry": SingleAct(_skip_entry, _skip_entry_form, "purge"),

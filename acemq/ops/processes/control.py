@@ -211,12 +211,28 @@ async def resume_partition(
     partition: int,
     message_id: str,
     *,
+    force: bool = False,
     by: Actor,
     jobs: Jobs | None = None,
     wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
-    """Try the message again, if it halts the partition or holds a key there."""
-    return await _act(mq, _request("resume_partition", name, by, partition, message_id), by, jobs, wait)
+    """Try the message again, if it halts the partition or holds a key there. `force`: see `OrderedQueue.resume`.
+
+    A process that has not known `force` says so in the `detail` of its answer.
+    """
+    request = replace(_request("resume_partition", name, by, partition, message_id), force=force)
+    result = await _act(mq, request, by, jobs, wait)
+    return ControlResult(tuple(map(_with_ignored_force, result.answers))) if force else result
+
+
+def _with_ignored_force(answer: ActAnswer) -> ActAnswer:
+    if answer.outcome != "done" or answer.is_forced:
+        return answer
+    detail = (
+        f"acemq {answer.process.version} knows no force, and runs old messages without it. "
+        "If a newer process takes the partition and stops at one, force it again"
+    )
+    return replace(answer, detail=detail)
 
 
 async def skip_message(
@@ -300,6 +316,7 @@ async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, w
             sample = tuple(str(each) for each in (request.message_id, request.offset) if each is not None)
             acted = Acted(affected=result.affected, skipped=result.skipped, sample=sample)
             detail = plain(", ".join(f"{each.outcome} by {each.process}" for each in acting))
+            detail = f"with force, {detail}" if request.force else detail
             await audit_act(by, request.action, request.subject, acted, detail=detail, jobs=jobs)
     return result
 

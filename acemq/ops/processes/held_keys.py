@@ -12,10 +12,13 @@ from acemq.control.status import held_key_status
 from acemq.ops.base.sources import reason_of
 from acemq.ops.base.wording import counted, quoted
 from acemq.ops.processes.control import Processes
+from acemq.patterns.ordered.force import is_error_of_age
 from acemq.patterns.ordered.partition import HeldKey
 from acemq.stores.held import StoredKey
 lazy from acemq.app.program import Program
 lazy from acemq.stores.sql.held import DbHeldStore
+
+ONLY_BY_FORCE = "it runs only by force, so check that the work is not done"
 
 
 class HeldKeys(msgspec.Struct, frozen=True):
@@ -83,10 +86,12 @@ def _status(stored: StoredKey) -> HeldKeyStatus:
     held = HeldKey(
         row.partition, row.message_id, row.key, row.error, row.attempts, row.held_at, messages=stored.messages
     )
-    return held_key_status(row.name, replace(held, raised_in=row.raised_in))
+    return held_key_status(row.name, replace(held, raised_in=row.raised_in, needs_force=is_error_of_age(row.error)))
 
 
 def summary(held: HeldKeyStatus) -> str:
     key = "an unnamed key" if held.key is None else f"key {quoted(held.key)}"
     cause = f"at message {quoted(held.message_id)}: {quoted(held.error)}" if held.error else "which is catching up"
+    if held.needs_force:
+        cause += f"; {ONLY_BY_FORCE}"
     return f"{key} with {counted(held.messages, 'message')}, {cause}"
