@@ -20,8 +20,8 @@ from acemq import (
     UnitOfWork,
     connect,
 )
-from acemq.core.doubts import OTHER_BODY, Doubt
-from acemq.core.notes import HASH_BYTES, body_hash
+from acemq.core.claims.claim_fingerprints import HASH_BYTES, body_hash
+from acemq.core.claims.replay_marks import OTHER_BODY, Doubt
 from acemq.ops import outbox as ops
 from tests.stores.places import Place
 from tests.stores.relaying import EACH

@@ -38,7 +38,7 @@ class MessageArrival(msgspec.Struct, frozen=True):
     @staticmethod
     def of(message: Message[Any], key_kind: KeyKind) -> MessageArrival:
         delivery = message.delivery
-        headers = delivery.headers
+        headers = message.wire_headers
         sent_at = first_seen_in(headers)
         if sent_at is None:
             sent_at = SENT_NOW if delivery.enqueued_at is None else to_millis(delivery.enqueued_at)

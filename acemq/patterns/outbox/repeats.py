@@ -13,9 +13,9 @@ from acemq._util.inspection import implements
 from acemq.codec import Codecs, Reader
 from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core import headers as h
-from acemq.core.doubts import OTHER_BODY, Doubt
+from acemq.core.claims.claim_fingerprints import HASH_BYTES, body_hash
+from acemq.core.claims.replay_marks import OTHER_BODY, Doubt
 from acemq.core.marks import without_marks
-from acemq.core.notes import HASH_BYTES, body_hash
 from acemq.errors import DecodeError, IdempotencyConflictError
 from acemq.stores import OutboxRecord, OutboxWriter
 from acemq.stores.outbox import (

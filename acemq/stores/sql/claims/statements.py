@@ -130,7 +130,7 @@ class IdempotencyStatements:
             f"WHERE message_id = :key AND expires_at > {now} AND token >= 0 AND state <> '{REFUSED}'"
         )
         self.read_many = text(
-            f"SELECT message_id, state, fingerprint, recorded_at, ABS(expires_at) > {now} AS is_live "
+            f"SELECT message_id, state, fingerprint, recorded_at, expires_at, ABS(expires_at) > {now} AS is_live "
             f"FROM {t} WHERE message_id IN :wanted"
         ).bindparams(bindparam("wanted", type_=types["key"], expanding=True))
         self.try_lock = sql("SELECT pg_try_advisory_xact_lock(:lock)") if kind == "postgresql" else None
