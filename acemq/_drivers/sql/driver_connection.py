@@ -20,8 +20,10 @@ def is_ended_by_server(raw: Any) -> bool:
     if hasattr(raw, "pgconn"):
         # An idle connection is readable only at its end.
         return raw.pgconn.transaction_status != _COMMAND_IN_PROGRESS and _is_readable(raw)
+    # asyncmy has the first, and aiomysql the second.
     transport = getattr(raw, "_transport", None)
-    return transport is not None and bool(transport.is_closing())
+    reader = getattr(raw, "_reader", None)
+    return bool(transport.is_closing() if transport is not None else reader is not None and reader.at_eof())
 
 
 # `select` refuses sockets with numbers above 1,023, except on Windows, which has no `poll`. `epoll` would need a file.
@@ -57,7 +59,7 @@ def terminate(raw: Any) -> None:
 def socket_number(raw: Any) -> int:
     """Return the file descriptor of a connection, or -1 if it is closed or its driver does not tell."""
     # Only psycopg and mysqlclient have `fileno`.
-    stream = getattr(raw, "_transport", None)
+    stream = getattr(raw, "_transport", None) or getattr(raw, "_writer", None)
     with suppress(Exception):  # Each driver has its own error for a closed connection.
         return int((stream.get_extra_info("socket") if stream else getattr(raw, "_sock", raw)).fileno())
     return -1
@@ -78,13 +80,16 @@ def has_pipelines(raw: Any) -> bool:
 
 
 def make_read_check(raw: Any) -> Callable[[], bool] | None:
-    """Return a function that tells any thread whether asyncmy waits for bytes, or `None` for another driver."""
-    protocol = getattr(raw, "_proto", None)
-    return partial(_is_reading, weakref.ref(protocol)) if hasattr(protocol, "_read_waiter") else None
+    """Return a function that tells any thread whether a driver of MySQL waits for bytes, or `None` for another."""
+    # asyncmy has the first, and aiomysql the second.
+    for source, waiter in (("_proto", "_read_waiter"), ("_reader", "_waiter")):
+        if hasattr(reader := getattr(raw, source, None), waiter):
+            return partial(_is_set, weakref.ref(reader), waiter)
+    return None
 
 
-def _is_reading(protocol: Callable[[], object]) -> bool:
-    return getattr(protocol(), "_read_waiter", None) is not None
+def _is_set(owner: Callable[[], object], name: str) -> bool:
+    return getattr(owner(), name, None) is not None
 
 
 def lift_read_timeout(raw: Any) -> None:
