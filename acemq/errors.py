@@ -2,7 +2,7 @@
 
 AcemqError
 ├── ConfigurationError (ValueError)     a bad argument; nothing was done
-│   ├── MissingExtraError               a driver is not installed            .extra
+│   ├── MissingExtraError (ImportError) a driver is not installed            .extra
 │   ├── CapabilityError                 this transport cannot do that        .transport .capability .option
 │   ├── SecurityError                   credentials or TLS cannot be used    .setting
 │   ├── TopologyError                   objects that cannot be declared      .problems
@@ -160,8 +160,8 @@ class ConfigurationError(AcemqError, ValueError):
     """An invalid argument, found before any I/O."""
 
 
-class MissingExtraError(ConfigurationError):
-    """A required driver is not installed."""
+class MissingExtraError(ConfigurationError, ImportError):
+    """A required driver is not installed. As an `ImportError`, it is passed over by tools that read all modules."""
 
     def __init__(self, what: str, extra: str) -> None:
         self.extra = extra

@@ -5,6 +5,8 @@ import copy
 import inspect
 import pickle
 import re
+import subprocess
+import sys
 import traceback
 from collections.abc import Iterator
 from contextlib import suppress
@@ -230,3 +232,22 @@ def test_a_batch_says_whether_sending_the_failed_ones_again_is_safe() -> None:
 
 def test_a_missing_extra_says_what_to_install() -> None:
     assert 'pip install "acemq[rabbitmq]"' in str(SAMPLES["MissingExtraError"])
+
+
+@pytest.mark.full
+def test_a_tool_that_reads_all_modules_passes_over_an_old_sqlalchemy():
+    """As freezegun does, which resolves each lazy import and tolerates only an `ImportError`."""
+    program = """
+import sys, sqlalchemy
+sqlalchemy.__version__ = "2.0.59"
+import acemq
+refused = 0
+for module in [each for name, each in sys.modules.items() if name.startswith("acemq")]:
+    for name in list(vars(module)):
+        try:
+            getattr(module, name)
+        except ImportError:
+            refused += 1
+print(refused)
+"""
+    assert int(subprocess.check_output([sys.executable, "-c", program])) > 0
