@@ -33,7 +33,7 @@ from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.values import EncodedResult
 from acemq.testing import MessageHarness
 from tests.codec.avro_schemas import fixed, logical, record
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 HOUR = timedelta(hours=1)
 
@@ -153,7 +153,7 @@ async def test_a_step_may_give_an_alias_of_handles_and_a_wait_may_take_an_alias(
     async with jobs, jobs.work("default"):
         handle = await parent.enqueue()
         await jobs.signal(handle.id, "change", Placed(7))
-        assert await handle.result(timeout=10) == Placed(7)
+        assert await handle.result(timeout=LIMIT_SECONDS) == Placed(7)
 
 
 type PaidTag = Literal["Paid"]
@@ -242,7 +242,7 @@ async def test_a_step_with_such_an_alias_fails_before_it_runs() -> None:
 
     async with jobs, jobs.work("default"):
         with pytest.raises(JobFailedError, match="the alias Json contains itself"):
-            await (await sync.enqueue()).result(timeout=10)
+            await (await sync.enqueue()).result(timeout=LIMIT_SECONDS)
     assert calls == []
 
 

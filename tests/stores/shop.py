@@ -45,9 +45,9 @@ async def shop(request):
 
 
 @asynccontextmanager
-async def running(app, outbox=None):
+async def running(app, outbox=None, **options):
     await app.create_tables()
-    async with MessageHarness(app, outbox=[outbox.store] if outbox else []) as h:
+    async with MessageHarness(app, outbox=[outbox.store] if outbox else [], **options) as h:
         yield h
 
 

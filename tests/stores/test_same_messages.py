@@ -1,7 +1,7 @@
 """The table of `docs/reference/behaviour/once.md`, cell by cell, for plain and opaque bodies."""
 
 import itertools
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 
 import pytest
@@ -260,7 +260,7 @@ async def test_each_other_body_in_a_batch_is_parked(shop):
 
 async def test_the_note_of_a_body_costs_no_statement_and_is_no_fingerprint(shop):
     desk, statements = Desk(shop), []
-    async with running(desk.app) as h:
+    async with running(desk.app, at=datetime.now(UTC)) as h:  # An old message would cost a look at the horizon.
         for id in ("m-1", "m-2"):
             await desk.send(h, "card", desk.envelope(h, id))
         event.listen(shop.engine.sync_engine, "before_cursor_execute", lambda *given: statements.append(given[2]))
