@@ -70,5 +70,7 @@ def force_if_older(message: Message[Any], at: int) -> bool:
 
 
 def _is_sent_by(delivery: Delivery, at: int) -> bool:
-    sent_at = first_seen_in(delivery.headers) or (delivery.enqueued_at and to_millis(delivery.enqueued_at))
+    sent_at = first_seen_in(delivery.headers)
+    if sent_at is None and delivery.enqueued_at is not None:
+        sent_at = to_millis(delivery.enqueued_at)
     return sent_at is not None and sent_at <= at

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from sqlalchemy import Connection, text
 
 from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.dialects import DIALECTS
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS
 
 BYTES_PER_CLAIM = 278
@@ -57,7 +58,7 @@ class _ClaimEnds:
         dialect = connection.dialect
         names = filter(None, (location.schema, location.table))
         self._table = ".".join(map(dialect.identifier_preparer.quote, names))
-        kind = "sqlite" if dialect.name == "sqlite" else "postgresql" if dialect.name == "postgresql" else "mysql"
+        kind = DIALECTS[dialect.name].kind
         if kind == "mysql":
             self._table += f" FORCE INDEX (`{location.table}_expiry`)"
         self._since = int(connection.execute(text(f"SELECT {NOW_MILLISECONDS[kind]}")).scalar_one()) - _DAY_MS

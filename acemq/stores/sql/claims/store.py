@@ -315,7 +315,7 @@ class DbIdempotencyStore(TableStore):
         assert claimant is not None
         self._use_home_schema(connection)
         with self._engine.translate_errors(self._table), short_lock_waits(connection, self._engine.kind):
-            claims = self._copy_in(connection, undone and undone.schema) or self._legacy_claims
+            claims = self._copy_in(connection, undone.schema if undone else None) or self._legacy_claims
             claims.legacy_key(connection, request.legacy)  # A new table must be noted as new before its first row.
             sql = claims.statements
             if not try_lock(connection, sql, request.key):
