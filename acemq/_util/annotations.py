@@ -61,7 +61,7 @@ class Annotations:
             elif origin is Annotated:
                 metadata = (*annotation.__metadata__, *metadata)
                 annotation = annotation.__origin__
-            elif isinstance(origin, TypeAliasType):  # Its value may name a missing class, or ignore a parameter.
+            elif isinstance(origin, TypeAliasType):  # Its value may name a missing class.
                 annotation = origin
             else:
                 break

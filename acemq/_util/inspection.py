@@ -2,12 +2,13 @@
 
 import functools
 import inspect
+import operator
 import sys
 import typing
-from annotationlib import Format, call_evaluate_function, get_annotations
+from annotationlib import Format, ForwardRef, call_evaluate_function, get_annotations
 from collections.abc import Callable, Collection, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
-from typing import Any, TypeAliasType, TypeIs, TypeVar
+from typing import Any, ParamSpec, TypeAliasType, TypeIs, TypeVar
 
 from acemq.errors import ConfigurationError
 
@@ -70,16 +71,47 @@ def without_alias(annotation: Any) -> Any:
     A name that the module of the alias lacks becomes a `ForwardRef`.
     """
     for _ in range(_MAX_ALIASES):
-        alias = typing.get_origin(annotation) or annotation
-        if not isinstance(alias, TypeAliasType):
-            break
-        value = _value_of(alias)
-        if alias is not annotation:
-            value = _with_arguments(value, alias.__type_params__, typing.get_args(annotation))
-        if value is _MISSING:
+        if (value := _meaning_of(annotation)) is _MISSING:
             break
         annotation = value
     return annotation
+
+
+def is_misread_alias(annotation: Any) -> bool:
+    """Whether it is a generic alias with arguments that msgspec would refuse, or put in the wrong places.
+
+    msgspec gives them to the parameters in the order of their use, and not in the order of their declaration. It
+    gives none to a generic model of pydantic.
+    """
+    alias = typing.get_origin(annotation)
+    if not isinstance(alias, TypeAliasType):
+        return False
+    try:
+        return bool(_value_of(alias)[typing.get_args(annotation)] != _meaning_of(annotation))
+    except TypeError:
+        return True
+
+
+def without_misread_aliases(annotation: Any, _within: tuple[Any, ...] = ()) -> Any:
+    """Replace the aliases that msgspec would misread, at any depth except in the fields of a class.
+
+    An annotation without them stays the same object. `_within` ends the search in an alias that contains itself.
+    """
+    annotation = _map_arguments(annotation, lambda each: without_misread_aliases(each, _within))
+    origin = typing.get_origin(annotation) or annotation
+    if (value := _meaning_of(annotation)) is _MISSING or origin in _within:
+        return annotation
+    replaced = without_misread_aliases(value, (*_within, origin))
+    return replaced if replaced is not value or is_misread_alias(annotation) else annotation
+
+
+def _meaning_of(annotation: Any) -> Any:
+    """Follow one alias. `_MISSING`: the annotation is no alias, or its arguments do not fit."""
+    alias = typing.get_origin(annotation) or annotation
+    if not isinstance(alias, TypeAliasType):
+        return _MISSING
+    value = _value_of(alias)
+    return value if alias is annotation else _with_arguments(value, alias.__type_params__, typing.get_args(annotation))
 
 
 def _value_of(alias: TypeAliasType) -> Any:
@@ -91,16 +123,48 @@ def _value_of(alias: TypeAliasType) -> Any:
 
 def _with_arguments(value: Any, parameters: tuple[Any, ...], arguments: tuple[Any, ...]) -> Any:
     """Return the value of a generic alias with the arguments in place. `_MISSING`: they do not fit."""
-    free = (value,) if isinstance(value, TypeVar) else getattr(value, "__parameters__", ())
-    if {*free} != {*parameters}:
-        return _MISSING
-    if free != parameters:  # The value names them in another order.
-        given = dict(zip(parameters, arguments, strict=False))
-        arguments = tuple(given.get(each, each.__default__) for each in free)
+    free = _parameters_in(value)
     try:
-        return arguments[0] if isinstance(value, TypeVar) else value[arguments]
+        if not all(isinstance(each, TypeVar | ParamSpec) for each in parameters):  # One takes several arguments.
+            return value[arguments] if free == parameters else _MISSING
+        if {*free} - {*parameters} or ({*free} != {*parameters} and _has_unresolved_name(value)):
+            return _MISSING
+        defaults = (each.__default__ for each in parameters[len(arguments) :])
+        given = dict(zip(parameters, (*arguments, *defaults), strict=False))
+        if free != parameters:  # The value names them in another order, or names only some.
+            arguments = tuple(given[each] for each in free)
+        if isinstance(value, TypeVar):
+            return arguments[0]
+        return _with_arguments_in_models(value[arguments] if free else value, given)
     except TypeError:  # A type checker reports this.
         return _MISSING
+
+
+def _parameters_in(value: Any) -> tuple[Any, ...]:
+    return (value,) if isinstance(value, TypeVar) else getattr(value, "__parameters__", ())
+
+
+def _has_unresolved_name(annotation: Any) -> bool:
+    """Python sees no parameter within such a name, so the alias may use more than it seems to."""
+    inner = () if typing.get_origin(annotation) is typing.Literal else typing.get_args(annotation)
+    return isinstance(annotation, str | ForwardRef) or any(map(_has_unresolved_name, inner))
+
+
+def _with_arguments_in_models(annotation: Any, given: Mapping[Any, Any]) -> Any:
+    """Python passes over `Page[T]` of pydantic, because that is a class."""
+    if not isinstance(annotation, type):
+        return _map_arguments(annotation, lambda each: _with_arguments_in_models(each, given))
+    model: Any = annotation
+    free = getattr(model, "__pydantic_generic_metadata__", {}).get("parameters", ())
+    return model if given.keys().isdisjoint(free) else model[tuple(given.get(each, each) for each in free)]
+
+
+def _map_arguments(annotation: Any, replace: Callable[[Any], Any]) -> Any:
+    """Replace each argument of an annotation. If none changes, the annotation stays the same object."""
+    written = typing.get_args(annotation)
+    arguments = tuple(map(replace, written))
+    origin: Any = typing.get_origin(annotation)
+    return annotation if all(map(operator.is_, arguments, written, strict=True)) else origin[arguments]
 
 
 def members_of(annotation: Any) -> list[Any]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Annotated, Any, Literal, NotRequired, Required, TypeAliasType, get_args, get_origin
 
-from acemq._util.inspection import is_union, without_alias
+from acemq._util.inspection import is_misread_alias, is_union, without_alias
 
 MAX_CACHED_CLASSES = 1_000
 """Size of each cache. It has a limit because a program may create classes in a function."""
@@ -95,6 +95,24 @@ def recursive_alias_in(annotation: Any) -> TypeAliasType | None:
         if isinstance(part, TypeAliasType) and part in parts_of(part.__value__, fields_of=lambda _: False):
             return part
     return None
+
+
+def misread_alias_in(annotation: Any) -> TypeAliasType | None:
+    """Return a generic alias that msgspec would misread. Those within a pydantic model do not count."""
+    try:
+        return _misread_alias_in(annotation)
+    except TypeError:  # Some types are not hashable, such as `Annotated[int, ["x"]]`.
+        return _misread_alias_in.__wrapped__(annotation)
+
+
+@lru_cache(MAX_CACHED_CLASSES)
+def _misread_alias_in(annotation: Any) -> TypeAliasType | None:
+    parts = [*parts_of(annotation, fields_of=lambda kind: not is_model(kind))]
+    # The arguments of a generic base are the types of inherited fields.
+    classes = (each for part in parts if _is_class(part) for each in part.__mro__)
+    bases = [base for each in classes for base in getattr(each, "__orig_bases__", ())]
+    parts += (part for base in bases for part in parts_of(base, fields_of=lambda _: False))
+    return next((get_origin(part) for part in parts if is_misread_alias(part)), None)
 
 
 def extra_items_in(annotation: Any) -> type | None:

@@ -3,7 +3,8 @@
 from collections.abc import Awaitable
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, Literal, Never, TypedDict
+from decimal import Decimal
+from typing import Annotated, Any, Literal, Never, ReadOnly, TypedDict
 from uuid import uuid4
 
 import msgspec
@@ -15,12 +16,14 @@ from acemq import (
     Ack,
     App,
     Codecs,
+    DecodeError,
     HandlerTypeError,
     JobFailedError,
     JsonCodec,
     MemoryJobStore,
     PipelineTypeError,
     Routes,
+    TaskDefinitionError,
     UnreadableResultError,
     one_of,
 )
@@ -33,7 +36,7 @@ from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.values import EncodedResult
 from acemq.testing import MessageHarness
 from tests.codec.avro_schemas import fixed, logical, record
-from tests.waiting import LIMIT_SECONDS, until
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 HOUR = timedelta(hours=1)
 
@@ -175,6 +178,143 @@ def test_an_alias_of_a_literal_is_a_tag() -> None:
     assert codec.decode(b"\0\x10Refunded", Paid | Refunded) == Refunded()
 
 
+# Generic aliases that reorder or ignore their parameters
+
+type Priced[P, K] = tuple[K, P]
+type Index[V, K] = dict[K, V]
+type Second[A, B] = list[B]
+type Same[T] = T
+type Price = Priced[Decimal, str]
+type Prices[T] = list[Priced[T, str]]
+
+PRICE = ("007", Decimal("1.50"))
+BODY = b'["007", "1.50"]'
+
+
+@dataclass
+class Box[T]:
+    item: T
+
+
+class Page[T](pydantic.BaseModel):
+    item: T
+
+
+type Pages[T] = list[Page[T]]
+type PagesBy[T] = dict[T, Page[T]]
+
+
+@pytest.mark.parametrize(
+    ("into", "body", "value"),
+    [
+        (Price, BODY, PRICE),
+        (list[Priced[Decimal, str]], b"[%s]" % BODY, [PRICE]),
+        (Many[Price], b"[%s]" % BODY, [PRICE]),
+        (Prices[Decimal] | None, b"[%s]" % BODY, [PRICE]),
+        (Annotated[Price, ["unhashable"]], BODY, PRICE),
+        (Box[Price], b'{"item": %s}' % BODY, Box(PRICE)),
+        (list[Priced[Priced[Decimal, str], int]], b"[[1, %s]]" % BODY, [(1, PRICE)]),
+        (list[Second[str, Decimal]], b'[["1.50"]]', [[Decimal("1.50")]]),
+        (list[Same[Decimal]], b'["1.50"]', [Decimal("1.50")]),
+        (Pages[Decimal], b'[{"item": "1.50"}]', [Page[Decimal](item=Decimal("1.50"))]),
+        (PagesBy[int], b'{"1": {"item": "2"}}', {1: Page[int](item=2)}),
+    ],
+)
+def test_the_arguments_of_an_alias_follow_its_declaration(into: Any, body: bytes, value: object) -> None:
+    assert read(into, body) == value
+
+
+async def test_a_handler_gets_such_an_alias_within_a_list(mq: AceMQ, queue: str) -> None:
+    seen: list[object] = []
+
+    async def handle(prices: list[Price]) -> None:
+        seen.append(prices)
+
+    async with mq.consume(queue, list[Price], handle):
+        await mq.send(queue, [PRICE])
+        await until(lambda: bool(seen))
+    assert seen == [[PRICE]]
+
+
+async def test_such_an_alias_may_be_an_argument_a_result_and_a_signal() -> None:
+    jobs = Jobs(MemoryJobStore())
+
+    @jobs.task("quote", keep_result=HOUR)
+    async def quote(job: JobContext, prices: Index[Decimal, str]) -> list[Priced[Decimal, str]]:
+        counts = await job.wait_for("counts", Index[int, str])
+        return [(name, price * counts[name]) for name, price in prices.items()]
+
+    async def is_waiting() -> bool:
+        return (await handle.get()).view is not None
+
+    async with jobs, jobs.work("default"):
+        handle = await quote.enqueue({"007": Decimal("0.75")})
+        await until_async(is_waiting)
+        await jobs.signal(handle.id, "counts", {"007": 2})
+        assert await handle.result(timeout=LIMIT_SECONDS) == [PRICE]
+
+
+@dataclass
+class Line:
+    item: Priced[Decimal, str]
+
+
+class Lines(TypedDict):
+    items: Prices[Decimal]
+
+
+class Amounts(msgspec.Struct):
+    items: Second[str, Decimal]
+
+
+@dataclass
+class PriceBox(Box[Price]):
+    pass
+
+
+@pydantic.dataclasses.dataclass
+class SignedLine:
+    item: Price
+    signature: bytes
+
+
+@pytest.mark.parametrize("into", [Line, list[Line], Lines, Amounts, PriceBox, SignedLine])
+def test_such_an_alias_is_refused_in_a_field(into: Any) -> None:
+    with pytest.raises(
+        HandlerTypeError, match=r"alias (Priced|Second) would be mixed up; .* in the order of their use"
+    ):
+        Reader(Codecs.default(), into)
+
+
+def test_a_field_may_have_such_an_alias_if_it_is_read_correctly() -> None:
+    @dataclass
+    class Names:
+        item: Priced[str, str]
+
+    @pydantic.dataclasses.dataclass
+    class CheckedLine:
+        item: Price
+
+    @dataclass
+    class Book:
+        pages: Pages[int]
+
+    assert read(Book, b'{"pages": [{"item": "2"}]}') == Book([Page[int](item=2)])
+    assert read(Names, b'{"item": %s}' % BODY).item == ("007", "1.50")
+    assert read(CheckedLine, b'{"item": %s}' % BODY).item == PRICE
+    assert read(Page[Price], b'{"item": %s}' % BODY).item == PRICE
+
+
+def test_the_errors_of_a_task_name_its_arguments() -> None:
+    def bill(line: Line) -> None: ...
+    def count(number: int) -> None: ...
+
+    with pytest.raises(TaskDefinitionError, match="parameter 'line': the task's arguments cannot be read: in a field"):
+        Arguments("bill", bill, Codecs.default())
+    with pytest.raises(DecodeError, match="does not fit the task's arguments"):
+        Arguments("count", count, Codecs.default()).decode('{"number": "a"}', "application/json")
+
+
 # Stored data
 
 
@@ -258,6 +398,14 @@ class DatedReading(Reading):
 def test_the_extra_items_of_a_typed_dict_are_refused(into: Any) -> None:
     with pytest.raises(HandlerTypeError, match=r"the extra_items of \w*Reading would be dropped; declare each key"):
         read(into, b"{}")
+
+
+def test_a_read_only_key_is_refused() -> None:
+    class Sensor(TypedDict):
+        id: ReadOnly[int]
+
+    with pytest.raises(HandlerTypeError, match="ReadOnly"):
+        Reader(Codecs.default(), Sensor)
 
 
 def test_a_typed_dict_may_be_closed_and_a_model_keeps_its_extra_items() -> None:

@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 
 from acemq._util.annotations import Annotations
-from acemq._util.inspection import members_of, signature_of, without_alias
+from acemq._util.inspection import members_of, signature_of, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import TEXT_ADVICE, find_changes, warn_of_changes
 from acemq.codec.foreign_classes import writing_paths
@@ -245,11 +245,12 @@ def _check_parameter(task: str, parameter: inspect.Parameter, codecs: Codecs) ->
 
 def _reader_of(parameters: Iterable[inspect.Parameter], codecs: Codecs) -> Reader[Any]:
     # The default value is that of the function which runs the job, and not stored with the call.
-    fields: list[Any] = [
-        (each.name, each.annotation) if each.default is each.empty else (each.name, each.annotation, msgspec.UNSET)
-        for each in parameters
-    ]
-    into = msgspec.defstruct("Arguments", fields, kw_only=True, forbid_unknown_fields=True, module=__name__)
+    fields: list[Any] = []
+    for each in parameters:
+        default = msgspec.NODEFAULT if each.default is each.empty else msgspec.UNSET
+        fields.append((each.name, without_misread_aliases(each.annotation), default))
+    # Errors show the name of this class.
+    into = msgspec.defstruct("the task's arguments", fields, kw_only=True, forbid_unknown_fields=True, module=__name__)
     return Reader(codecs, into)
 
 

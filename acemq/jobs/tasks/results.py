@@ -12,7 +12,7 @@ from uuid import UUID
 
 import msgspec
 
-from acemq._util.inspection import is_union, members_of, return_annotation, without_alias
+from acemq._util.inspection import is_union, members_of, return_annotation, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import are_equal, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.codec.class_parts import is_record
@@ -42,6 +42,7 @@ class ResultCodec:
         """Raises `HandlerTypeError` if nothing can be decoded into `kind`."""
         self._codecs = codecs
         self._kind = Any if kind is object else kind
+        kind = without_misread_aliases(kind)
         try:
             hash(kind)
         except TypeError:  # `Annotated` may hold anything
