@@ -1,13 +1,14 @@
 """A claim goes only by age, and a message that is older than the deleted claims of its queue never runs unchecked."""
 
+import asyncio
 import itertools
-from contextlib import asynccontextmanager
-from datetime import timedelta
+from contextlib import asynccontextmanager, contextmanager
+from datetime import UTC, datetime, timedelta
 from unittest.mock import patch
 
 import pytest
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 import acemq
 from acemq import (
@@ -30,6 +31,7 @@ from acemq.core.envelope import to_millis
 from acemq.core.transport import Delivery
 from acemq.engine.connection import runtime_of
 from acemq.stores.sql.claims import store
+from tests.pooler import pooler_of
 from tests.stores.places import DATABASES, place_at, url_for
 from tests.waiting import until, until_async
 
@@ -373,3 +375,24 @@ async def test_once_refuses_an_inbox_whose_claim_within_it_would_pass_over(bank)
 
     with pytest.raises(ConfigurationError, match=r"replaces claim_within.*pass key="):
         bank.mq.once(bank.book, session=async_sessionmaker(bank.place.engine), inbox=Prefixing(bank.place.engine))
+
+
+@pytest.mark.full
+async def test_an_old_backlog_is_handled_while_its_handlers_fill_a_pooler(postgres_url):
+    with contextmanager(pooler_of)(postgres_url) as pooled:
+        engine = create_async_engine(f"postgresql+psycopg://test@{pooled}", connect_args={"prepare_threshold": None})
+        app, booked = acemq.App("memory://", name="bank", database=engine), []
+        app.declare(Topology().queue("pay"))
+
+        @app.consume("pay", int, concurrency=16)
+        @app.once()
+        async def book(number: int, unit: UnitOfWork):
+            booked.append(number)
+
+        await app.create_tables()
+        async with app.lifespan():
+            old = [Envelope.of("entry", now=datetime.now(UTC) - 2 * DAY) for _ in range(40)]
+            await asyncio.gather(*(app.mq.send("pay", number, envelope=each) for number, each in enumerate(old)))
+            await until(lambda: len(booked) == 40)
+        await engine.dispose()
+    assert sorted(booked) == list(range(40))

@@ -98,8 +98,8 @@ async def test_a_timer_that_has_fired_is_compared_by_its_due_time(place):
         await store.release_due(datetime(2027, 1, 1, tzinfo=UTC) + timedelta(days=1), 10)
         assert not (await send(60)).is_written
         assert await store.retired() == []
-        assert not (await send(90)).is_written
-    (kept,) = await store.retired()
+        assert [(await send(delay)).is_written for delay in (90, 90, 120)] == [False] * 3
+    kept, _ = await store.retired()
     assert kept.due_at is None
     assert "message cart-7 with another body or due time; it was to be due at" in kept.last_error
 

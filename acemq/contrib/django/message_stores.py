@@ -189,11 +189,13 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
         return 0 if is_testing() else self.table_owner.count_claims(claims)
 
     @property
-    def is_only_writer(self) -> bool:
-        return is_testing() or self._writer.is_only_writer
+    def sees_purges_in_transaction(self) -> bool:
+        return is_testing() or self._writer.sees_purges_in_transaction
 
-    def is_too_old_on(self, arrival: MessageArrival, schema: str | None, connection: sa.Connection, /) -> bool:
-        return self._writer.is_too_old_on(arrival, schema, connection)
+    def is_too_old_on(
+        self, arrival: MessageArrival, keys: Sequence[str], schema: str | None, connection: sa.Connection, /
+    ) -> bool:
+        return self._writer.is_too_old_on(arrival, keys, schema, connection)
 
     def refuse_on(self, *args: Any) -> RefusalAnswer:
         return self._writer.refuse_on(*args)

@@ -20,7 +20,7 @@ from acemq.errors import ConfigurationError
 MAX_WAIT = timedelta(days=30)
 LEAST_MAX_WAIT = timedelta(days=1)
 """No horizon is nearer than this, so a younger message needs no look at it."""
-_LEAST_MAX_WAIT_MS = LEAST_MAX_WAIT // timedelta(milliseconds=1)
+LEAST_MAX_WAIT_MS = LEAST_MAX_WAIT // timedelta(milliseconds=1)
 SHARED_SOURCE = 0
 SENT_NOW = 2**53
 """Stands for an unknown time of sending. A statement takes the present instead of any later time."""
@@ -49,7 +49,7 @@ class MessageArrival(msgspec.Struct, frozen=True):
 
     def may_be_behind_horizon(self, token: int) -> bool:
         """Whether the horizon must be read. The token of the message's claim is the database's time, or a later one."""
-        return self.waits_since < token - _LEAST_MAX_WAIT_MS
+        return self.waits_since < token - LEAST_MAX_WAIT_MS
 
 
 def source_of(queue: str, reader: str = "") -> int:

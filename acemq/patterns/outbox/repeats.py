@@ -105,6 +105,8 @@ def _retired_copy(record: OutboxRecord, plain: bytes | None, codecs: Codecs) -> 
         # The hash of an encrypted body is keyed, or a reader of the id could test guesses at it.
         keyed = (each for cipher in codecs.acemq_ciphers for each in cipher.acemq_hashes(without_marks(plain)))
         digest = next(keyed, digest)
+    if record.due_at is not None:  # Timers with one body are different work.
+        digest = body_hash(digest + record.due_at.isoformat().encode())
     id = Doubt(OTHER_BODY, digest[:HASH_BYTES].hex()).forced_id(record.id)
     due = "" if record.due_at is None else f"; it was to be due at {record.due_at.isoformat(timespec='seconds')}"
     return replace(

@@ -4,6 +4,7 @@ A horizon is a row of the table of claims that never expires. Its `recorded_at` 
 claims of its queue. The rule holds whichever rows a purge chooses, and also if services differ in `max_wait`.
 """
 
+from collections.abc import Sequence
 from itertools import batched
 
 from sqlalchemy import Connection
@@ -31,13 +32,19 @@ def delete_old_claims(connection: Connection, sql: IdempotencyStatements, given:
     return len(rows)
 
 
-def is_behind_horizon(connection: Connection, sql: IdempotencyStatements, arrival: MessageArrival) -> bool:
+def is_behind_horizon(
+    connection: Connection, sql: IdempotencyStatements, arrival: MessageArrival, keys: Sequence[str]
+) -> bool:
     """Whether a claim that would count for this message may have been deleted.
 
-    Ask after the new claim is made, or a purge could come between the two. The connection must see the latest commit,
-    which the snapshot of a handler's transaction may not.
+    Ask after the new claims of `keys` are made, or a purge could come between the two. On MySQL the connection must
+    see the latest commit, which the snapshot of a handler's transaction may not.
     """
-    horizon: int | None = connection.scalar(sql.read_horizon, {"key": _key_of(connection, sql, arrival.source)})
+    given = {
+        "key": _key_of(connection, sql, arrival.source),
+        "keys": [sql.key_parameter(connection, key) for key in keys],
+    }
+    horizon: int | None = connection.scalar(sql.read_horizon, given)
     return horizon is not None and arrival.waits_since < horizon
 
 

@@ -12,6 +12,7 @@ from sqlalchemy import ARRAY, BigInteger, Connection, LargeBinary, Table, Text, 
 
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
+from acemq.core.claims.arrivals import LEAST_MAX_WAIT_MS
 from acemq.stores import hashed_key
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_name
 
@@ -158,7 +159,12 @@ class IdempotencyStatements:
             rows = f"c FROM {t} AS c FORCE INDEX (PRIMARY)" if kind == "mysql" else f"FROM {t}"
             keys = bindparam("keys", type_=types["key"], expanding=True)
             self.delete = text(f"DELETE {rows} WHERE message_id IN :keys").bindparams(keys)
-        self.read_horizon = sql(f"SELECT recorded_at FROM {t} WHERE message_id = :key")
+        read_horizon = f"SELECT recorded_at FROM {t} WHERE message_id = :key"
+        if kind == "postgresql":
+            # A snapshot from before a purge lacks its horizon, but still shows a deleted claim beside the new one.
+            ended = f"message_id = ANY(:keys) AND ABS(expires_at) < {now} - {LEAST_MAX_WAIT_MS}"
+            read_horizon = f"SELECT GREATEST(({read_horizon}), (SELECT MAX(ABS(expires_at)) FROM {t} WHERE {ended}))"
+        self.read_horizon = sql(read_horizon)
         horizon = f"({columns}) VALUES (:key, '{CONFIRMED}', 0, NULL, :ended_at, {_NEVER_EXPIRES}, NULL)"
         self.raise_horizon = sql(
             f"INSERT INTO {t} {horizon} ON DUPLICATE KEY UPDATE recorded_at = GREATEST(recorded_at, :ended_at)"

@@ -133,7 +133,7 @@ class DbIdempotencyStore(TableStore):
                 claim = try_claim(connection, sql, sql.claim, {**given, "key": key}, request, legacy)
                 if claim is None:
                     return None
-                if claim.answer == "claimed" and _is_too_old(connection, sql, request.arrival, claim.token):
+                if claim.answer == "claimed" and _is_too_old(connection, sql, request, claim.token):
                     connection.execute(sql.undo, {"key": key, "token": claim.token})
                     return TooOld("duplicate")
                 return IdempotencyClaim(claim.answer, claim.token)
@@ -198,17 +198,22 @@ class DbIdempotencyStore(TableStore):
         return await run(lambda connection: delete_old_claims(connection, sql, given), self._real_transaction)
 
     @property
-    def is_only_writer(self) -> bool:
-        """Whether no purge can commit beside the transaction of a claim, which then reads the horizon itself."""
-        return self._engine.kind == "sqlite"
+    def sees_purges_in_transaction(self) -> bool:
+        """Whether the transaction of a claim can read the horizon itself. A snapshot of MySQL could miss a purge.
+
+        A second connection is the last resort, as the handlers may hold all that a pooler has.
+        """
+        return self._engine.kind != "mysql"
 
     async def is_too_old(self, arrival: MessageArrival, schema: str | None, /) -> bool:
         """Called by `once` after its claim. It reads the horizon in a transaction of its own."""
-        return await self._engine.run_beside(partial(self.is_too_old_on, arrival, schema))
+        return await self._engine.run_beside(partial(self.is_too_old_on, arrival, (), schema))
 
-    def is_too_old_on(self, arrival: MessageArrival, schema: str | None, connection: Connection, /) -> bool:
+    def is_too_old_on(
+        self, arrival: MessageArrival, keys: Sequence[str], schema: str | None, connection: Connection, /
+    ) -> bool:
         claims = self._copy_in(connection, schema) or self._legacy_claims
-        return is_behind_horizon(connection, claims.statements, arrival)
+        return is_behind_horizon(connection, claims.statements, arrival, keys)
 
     # Claims in the caller's transaction
 
@@ -449,8 +454,11 @@ class DbIdempotencyStore(TableStore):
             return await (run or self._engine.run)(work)
 
 
-def _is_too_old(connection: Connection, sql: IdempotencyStatements, arrival: MessageArrival | None, token: int) -> bool:
-    return arrival is not None and arrival.may_be_behind_horizon(token) and is_behind_horizon(connection, sql, arrival)
+def _is_too_old(connection: Connection, sql: IdempotencyStatements, request: ClaimRequest, token: int) -> bool:
+    arrival = request.arrival
+    if arrival is None or not arrival.may_be_behind_horizon(token):
+        return False
+    return is_behind_horizon(connection, sql, arrival, [request.key])
 
 
 def _note_of(request: ClaimRequest) -> bytes | None:
