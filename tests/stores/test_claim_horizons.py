@@ -357,6 +357,20 @@ def test_an_app_has_one_max_wait():
         app.inbox(max_wait=2 * DAY)
 
 
+async def test_a_second_store_cannot_shorten_the_wait_of_an_app(tmp_path):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/bank.db")
+    app = acemq.App("memory://", name="bank", database=engine)
+
+    async def pay(number: int): ...
+
+    app.consume("pay", int, idempotency=app.inbox(max_wait=90 * DAY))(pay)
+    app.consume("refund", int, idempotency=DbIdempotencyStore(engine))(pay)
+    with pytest.raises(ConfigurationError, match=r"would delete the claims of the other.*app\.inbox\(\)"):
+        async with app.lifespan():
+            pass
+    await engine.dispose()
+
+
 async def test_a_subclass_that_replaces_claim_is_still_called(bank):
     class Logging(DbIdempotencyStore):
         async def claim(self, key, **options):
