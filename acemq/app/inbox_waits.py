@@ -8,7 +8,7 @@ from acemq.errors import ConfigurationError
 
 
 def refuse_different_waits(stores: Iterable[Any]) -> None:
-    inboxes = {each for each in stores if hasattr(each, "claim_request")}
+    inboxes = {each for each in stores if hasattr(each, "max_wait")}
     for one, other in combinations(inboxes, 2):
         if one.max_wait != other.max_wait and _table_of(one) == _table_of(other):
             shorter, longer = sorted([one.max_wait, other.max_wait])
