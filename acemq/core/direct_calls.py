@@ -21,13 +21,14 @@ class DirectCallWatcher(Protocol):
     def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:
         """Is also told of a send through an outbox, as either may have the id of the handled message."""
 
-    def before_enqueue(self, task: str) -> None: ...
+    def before_enqueue(self, task: str, *, has_key: bool) -> None:
+        """`has_key`: a second attempt would not add a second job."""
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None: ...
 
     def before_cancel(self) -> None: ...
 
-    def before_django_enqueue(self, task: str, database: object) -> None:
+    def before_django_enqueue(self, task: str, database: object, *, has_key: bool) -> None:
         """`database`: the connection of Django that stores the job."""
 
 

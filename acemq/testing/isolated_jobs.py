@@ -16,6 +16,7 @@ from acemq.jobs.tasks.runtime import JobRuntime, StoreUse, visiting_runtimes
 from acemq.jobs.values import JobRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.jobs.jobs import address_of
+from acemq.testing.crashes import Crashes
 from acemq.testing.jobs_harness import check_no_worker, dead_jobs, jobs_of_task, unfinished_jobs, worker_on
 from acemq.testing.stand_in_store import StandInStore
 from acemq.testing.stepped_worker import SteppedWorker
@@ -67,13 +68,16 @@ class IsolatedJobs:
                 stack.push_async_callback(runtime.restore, use)
 
     @asynccontextmanager
-    async def working(self, drain: timedelta, on_error: Callable[[BaseException], None]) -> AsyncGenerator[None]:
+    async def working(
+        self, drain: timedelta, on_error: Callable[[BaseException], None], crashes: Crashes | None
+    ) -> AsyncGenerator[None]:
         """Run jobs within the block. At its end, running jobs get `drain` of real time."""
         async with AsyncExitStack() as stack:
             for jobs, options in self.worked.items():
                 if (worker := SteppedWorker.of(runtime_of(jobs))) is None:
                     await runtime_of(jobs).opened(hold=True)
-                    worker = await stack.enter_async_context(worker_on(jobs, self._patience, **options))
+                    opening = worker_on(jobs, self._patience, crashes=crashes, **options)
+                    worker = await stack.enter_async_context(opening)
                     self._own_workers.append(worker)
                 running = asyncio.create_task(worker.run_unasked(), name="acemq harness runs jobs")
                 stack.push_async_callback(_drain, worker, running, drain, on_error)

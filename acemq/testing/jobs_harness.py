@@ -19,6 +19,7 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import JobFilter, JobRecord, JobState, JobView, Place
+from acemq.testing.crashes import Crashes
 from acemq.testing.stand_in_store import StandInStore
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker, deleted_jobs
 from acemq.testing.timeline import Timeline, awaited_signal
@@ -44,6 +45,11 @@ class JobsHarness:
 
     It applies the `Retention` of the jobs, up to a hundredth of `done` later than a worker would. `run`, `enqueued` and
     `dead` still show the deleted jobs, unless you give `store`.
+
+    With `crashes`, a job meets a simulated crash before its first direct send, enqueue or signal, before the record of
+    each step, and before that of its success. It then runs again, and uses no attempt. A task with one attempt and
+    without `retry_after_crash` meets none. Leaving the block raises `AssertionError` if work has succeeded and its
+    repeat has failed, or if a replay has left out the lost step.
     """
 
     def __init__(
@@ -54,6 +60,7 @@ class JobsHarness:
         clock: MovableClock | None = None,
         store: JobStore | None = None,
         patience: Duration = timedelta(seconds=10),
+        crashes: bool = False,
     ) -> None:
         check_kind("jobs", jobs, Jobs)
         self.clock = MovableClock(at) if clock is None else clock
@@ -61,6 +68,7 @@ class JobsHarness:
         if store is not None and not hasattr(store, "capabilities"):
             raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
         self._jobs = jobs
+        self._crashes = Crashes.of(crashes)
         self._patience = check_span("patience", patience)
         self._runtime = runtime_of(jobs)
         self._store = StandInStore(self.clock, self._runtime.own_store) if store is None else store
@@ -78,13 +86,15 @@ class JobsHarness:
             await stack.enter_async_context(self._runtime.replaced(self._store, self.clock))
             if await self._store.now() != self.clock.now():
                 raise ConfigurationError("the store has another clock; give one MovableClock to both as clock=")
-            self._worker = await stack.enter_async_context(worker_on(jobs, self._patience))
+            self._worker = await stack.enter_async_context(worker_on(jobs, self._patience, crashes=self._crashes))
             self._exit = stack.pop_all()
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         self._worker = None
         await self._exit.aclose()
+        if self._crashes is not None:
+            self._crashes.report(error)
 
     async def advance(self, by: Duration) -> None:
         """Move the clock forward. Jobs, retries and occurrences on the way run in order, each at its own time."""

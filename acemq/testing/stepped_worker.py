@@ -23,6 +23,8 @@ from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.settling.death_hooks import DeathHooks
 from acemq.jobs.worker.upkeep.maintenance import PURGED_AT_ONCE
 from acemq.jobs.worker.worker import worker_parts
+from acemq.testing.crashes import Crashes
+from acemq.testing.job_crashes import CrashingRuns
 from acemq.testing.patience import Patience
 
 MAX_RUNS_PER_INSTANT = 100_000
@@ -81,6 +83,7 @@ class SteppedWorker:
         retention: Retention,
         patience: timedelta,
         *,
+        crashes: Crashes | None = None,
         queues: Sequence[str] | None = None,
         concurrency: int = _SETTINGS.concurrency,
         threads: HandlerThreads | None = None,
@@ -100,7 +103,9 @@ class SteppedWorker:
         )  # fmt: skip
         self._context = WorkerContext(runtime, middlewares, _SETTINGS, retention, lambda: self._record, _interrupt_test)
         self._context.threads = threads or self._context.threads
-        self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
+        self._store = self._context.store
+        runs = None if crashes is None else CrashingRuns(self._context, crashes)
+        self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules, runs=runs)
         self._runs.concurrency = concurrency
         self._death_hooks = DeathHooks(self._context)
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
@@ -119,7 +124,7 @@ class SteppedWorker:
 
     async def run_due(self) -> datetime | None:
         """Run all that is due at this instant. Returns when the next job or occurrence is due."""
-        store = self._context.store
+        store = self._store
         started = 0
         while True:
             await self._tick()

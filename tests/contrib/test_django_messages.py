@@ -86,6 +86,12 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("database", DATABASES)
+def test_the_harness_simulates_crashes_of_handlers(bank):
+    assert "Ran 2 tests" in bank.manage("test", "branch.crash_tests", "--noinput", BANK_APP="branch.messages.app")
+
+
 @pytest.mark.parametrize("database", DATABASES)
 async def test_a_worker_sends_the_notice_of_a_final_failure(bank):
     bank.environment["BANK_APP"] = "branch.messages.app"

@@ -28,6 +28,12 @@ def test_a_deadlock_repeats_a_task_unless_the_program_has_given_it_a_single_atte
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_the_harness_simulates_crashes_of_tasks(database, request):
+    assert "Ran 4 tests" in manage(new_database(request, database), "test", "--noinput", "depot.crash_tests")
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("database", SERVERS)
 def test_a_block_with_a_step_may_outlast_the_lease(database, request):
     run(url := new_database(request, database), "steps.long.enqueue(9); work(heartbeat=1, heartbeat_timeout=5)")

@@ -25,6 +25,7 @@ from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Actor, JobEdit, Retention
 from acemq.jobs.worker.handling.threads import HandlerThreads
+from acemq.testing.crashes import Crashes
 from acemq.testing.stepped_worker import SteppedWorker
 lazy from acemq.contrib.django.app_of_test import AppOfTest
 lazy from acemq.contrib.django.project import Project
@@ -98,9 +99,14 @@ class InlineWorker(SteppedWorker):
         schedules: DeclaredSchedules,
         retention: Retention,
         patience: timedelta,
+        *,
+        crashes: Crashes | None = None,
     ) -> None:
         retention = replace(retention, dead=None, cancelled=None)  # The test reads the dead jobs from the store.
-        super().__init__(runtime, middlewares, schedules, retention, patience, concurrency=1, threads=_ThreadOfCaller())
+        threads = _ThreadOfCaller()
+        super().__init__(
+            runtime, middlewares, schedules, retention, patience, crashes=crashes, concurrency=1, threads=threads
+        )
         self._context.outages.failed = _raise  # type: ignore[method-assign]
         self._context.life.add_done_callback(lambda _: self._runs.changed.set())
 

@@ -75,8 +75,7 @@ class DjangoJobDatabase:
         note_write(self._database.connection)
         if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
             for job in jobs:
-                if job.dedupe is None:
-                    watcher.before_django_enqueue(job.task, self._database)
+                watcher.before_django_enqueue(job.task, self._database, has_key=job.dedupe is not None)
         if self.vendor == "postgresql" and self.clock is None and is_single(jobs):
             later = notify_later_in_django(self._database)
             return [insert_single(self._query, self._found_tables(), jobs[0], None, self._channel, later)]

@@ -20,6 +20,8 @@ class AnyConsumer(Closable):
 
     halts = False
     """Whether it can halt until an operator decides about a failed message."""
+    is_internal = False
+    """Whether its handler is one of the library."""
     takes_max_deliveries = True
     is_reader = False
     """Whether it reads a stream, whose depth says nothing about the work that is left."""

@@ -249,8 +249,7 @@ class Enqueuer:
             # A store without transactions cannot join, and a step that runs again gives each call its earlier id.
             has_ids = IDS_OF_STEP.get() is not None and not self.runtime.store.capabilities.transactional
             for call in calls:
-                if call.options.dedupe is None and not has_ids:
-                    watcher.before_enqueue(call.task)
+                watcher.before_enqueue(call.task, has_key=call.options.dedupe is not None or has_ids)
         with self._span(calls[0]):
             jobs = self._jobs(calls)
             ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one

@@ -137,8 +137,8 @@ class OtherSessions:
             "database=. Write to any further database in a task"
         )
 
-    def before_enqueue(self, task: str) -> None:
-        if self._is_handler_running:
+    def before_enqueue(self, task: str, *, has_key: bool) -> None:
+        if self._is_handler_running and not has_key:
             self._refuse_call(
                 f"handler {self._handler!r} enqueues {task!r} outside of the transaction of once(), so each attempt "
                 f"would add a job. {_SAME_ENGINE}, or use a dedupe key for a job in Redis or another database"
@@ -162,8 +162,8 @@ class OtherSessions:
             f"handler {self._handler!r} {verb} a job outside of the transaction of once(), so no rollback undoes that"
         )
 
-    def before_django_enqueue(self, task: str, database: object) -> None:
-        if self._is_handler_running and database is not self.owner:
+    def before_django_enqueue(self, task: str, database: object, *, has_key: bool) -> None:
+        if self._is_handler_running and not has_key and database is not self.owner:
             self._refuse_call(
                 f"handler {self._handler!r} enqueues {task!r} on another connection than that of once(), so each "
                 "attempt would add a job. Use one alias for the App's database= and for 'database' in OPTIONS of "

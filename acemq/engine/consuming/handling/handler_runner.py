@@ -20,7 +20,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
 from acemq.core.time_limit import HandlerTimeLimit
-from acemq.engine.consuming.environment import Environment
+from acemq.engine.consuming.environment import CallHandler, Environment
 from acemq.engine.consuming.handling.handler import CURRENT_CALL, HandlerCall
 from acemq.engine.consuming.handling.interceptors import ConsumeChain, ConsumerInterceptors
 from acemq.engine.telemetry import HANDLER_STUCK, Diagnostic, within_span
@@ -45,6 +45,7 @@ class HandlerRunner:
         context: Context | None,
         is_draining: Callable[[], bool],
         follow_up: FollowUp | None = None,
+        around: Callable[[CallHandler], CallHandler] | None = None,
     ) -> None:
         """`task_name`: name of the tasks in which messages are handled.
 
@@ -59,13 +60,15 @@ class HandlerRunner:
         self.interceptors = interceptors
         self.claim_failures = call.claim_failures
         self._call = call
-        self._call_limited: Callable[[Any], Awaitable[object]] = (
+        self._call_limited: CallHandler = (
             # Calling the bound method takes half as long as calling the object.
             call.__call__ if time_limit is None else self._call_within_limit
         )
         self._has_follow_up = follow_up is not None
         if follow_up is not None:
             self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
+        if around is not None:
+            self._call_limited = around(self._call_limited)
         self._queue, self._time_limit, self._context = queue, time_limit, context
         self._telemetry = env.telemetry
         self._clock = env.clock
