@@ -21,7 +21,7 @@ _STEP_RULE = (
 )
 _SUCCESS_RULE = "Write to the database under once(), and give each call to another service a key, such as job.id"
 
-_POSITION_OF_JOB = frozendict({"record_step": 0, "record_step_in_sync": 1, "finish_in": 1, "finish_in_sync": 1})
+_POSITION_OF_JOB = {"record_step": 0, "record_step_in_sync": 1, "finish_in": 1, "finish_in_sync": 1}
 """The methods of a store that record work, each with the position of the argument that names the job."""
 
 
