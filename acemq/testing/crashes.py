@@ -4,7 +4,8 @@ import logging
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any
 
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, JobStoppedError
+from acemq.jobs.tasks.context import CancelReason
 
 log = logging.getLogger("acemq.testing")
 
@@ -13,6 +14,17 @@ MAX_CRASHES = 1_000
 MAX_CRASHES_IN_NOTE = 20
 
 SEND_RULE = "Send through the outbox, and enqueue with enqueue_in, so that both commit with your data"
+
+
+class SimulatedCrash(BaseException):
+    """Ends a handler in a test with `crashes=True`. Like a cancellation, it passes `except Exception`."""
+
+
+def is_simulated(error: BaseException | None) -> bool:
+    """A crash ends all tasks of a run, and the run awaits only the first of them."""
+    if isinstance(error, JobStoppedError):
+        return error.reason == CancelReason.SHUTDOWN
+    return isinstance(error, SimulatedCrash)
 
 
 class Crashes:
@@ -35,6 +47,12 @@ class Crashes:
         if not isinstance(option, bool):
             raise ConfigurationError(f"crashes={option!r} must be True or False")
         return Crashes() if option else None
+
+    def join(self, of_jobs: Crashes | None) -> None:
+        """Follow the crashes of a `JobsHarness` that runs the jobs of this harness."""
+        if of_jobs is None:
+            raise ConfigurationError("the JobsHarness that runs these jobs makes no crashes; give it crashes=True, too")
+        self.lost_steps = of_jobs.lost_steps
 
     def is_due(self, point: Hashable) -> bool:
         return not self.is_over and point not in self._places and len(self._places) < MAX_CRASHES

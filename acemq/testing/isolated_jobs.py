@@ -79,6 +79,8 @@ class IsolatedJobs:
                     opening = worker_on(jobs, self._patience, crashes=crashes, **options)
                     worker = await stack.enter_async_context(opening)
                     self._own_workers.append(worker)
+                elif crashes is not None:
+                    crashes.join(worker.crashes)
                 running = asyncio.create_task(worker.run_unasked(), name="acemq harness runs jobs")
                 stack.push_async_callback(_drain, worker, running, drain, on_error)
             yield

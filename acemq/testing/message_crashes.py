@@ -1,7 +1,7 @@
 """Simulated crashes of handlers: before a direct send, before the commit of `once`, and before the acknowledgement.
 
-A plain queue loses the acknowledgement, and the broker delivers the message again. All other repeats happen at once,
-on a copy of the message, so that no later message overtakes them.
+A single message of a plain queue loses its acknowledgement, and the broker delivers it again. All other repeats happen
+at once, on a copy of the message, so that no later message overtakes them.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ from acemq.engine.consuming.environment import CallHandler
 from acemq.engine.publishing.draft import Draft
 from acemq.engine.publishing.interceptors import PublishInterceptor
 from acemq.jobs.tasks.context import CURRENT_JOB
-from acemq.testing.crashes import SEND_RULE, Crashes, DirectCalls
+from acemq.testing.crashes import SEND_RULE, Crashes, DirectCalls, SimulatedCrash
 from acemq.testing.recording import Handling, Log, Sent
 from acemq.transports.memory.queues import QueuedMessage
 from acemq.transports.memory.subscription import DeliveryHandle
@@ -40,10 +40,6 @@ _RULES: dict[_Moment, str] = {
 _FAILURES = (Verdict.RETRY, Verdict.REJECT, Verdict.PARK)
 
 _CURRENT_RUN: ContextVar[_Run | None] = ContextVar("acemq_run_with_crashes", default=None)
-
-
-class SimulatedCrash(BaseException):
-    """Ends a handler in a test with `crashes=True`. Like a cancellation, it passes `except Exception`."""
 
 
 class MessageCrashes(PublishInterceptor):
@@ -102,7 +98,7 @@ class MessageCrashes(PublishInterceptor):
             elif is_accepted(outcome):
                 accepted.append(position)
 
-        if not in_place:
+        if not (in_place or is_batch):  # A new batch could mix a repeat with a message that fails.
             self._to_lose.update((messages[each].delivery, messages[each]) for each in accepted)
         elif again is not None and (due := [each for each in accepted if self._strikes(messages[each])]):
             copies = again()
@@ -250,15 +246,23 @@ def _copier(messages: Sequence[Message[Any]]) -> Callable[[], list[Message[Any]]
     """Return a function that gives the messages as they are now, which a handler may change. `None`: it cannot."""
 
     def untouched(message: Message[Any]) -> Message[Any]:
-        message.state.update()  # The copies share this dict, as interceptors read it after the handler.
         again = copy(message)
         again.fill(deepcopy(message.payload))
         again.listeners = copy(message.listeners)
         again.delivery = replace(message.delivery, redelivered=not message.reader)
         return again
 
+    # The copies share these dicts, as interceptors read them after the handler.
+    states = [(each.state, dict(each.state)) for each in messages]
     try:
         originals = [untouched(each) for each in messages]
     except Exception:
         return None
-    return lambda: [untouched(each) for each in originals]
+
+    def copies() -> list[Message[Any]]:
+        for state, before in states:
+            state.clear()
+            state.update(before)
+        return [untouched(each) for each in originals]
+
+    return copies

@@ -92,6 +92,7 @@ class SteppedWorker:
         self.runtime = runtime
         self.clock = runtime.clock
         self.queues = queues
+        self.crashes = crashes
         self.progress = 0
         """Grows when jobs start or end."""
         self._patience = Patience(patience, self._busy)

@@ -1,6 +1,7 @@
 """`crashes=True`: where work meets a crash, what its repeat gets, and what the test is told."""
 
 import asyncio
+import gc
 import logging
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from acemq import (
     App,
     Batch,
     ConfigurationError,
+    ConsumeInterceptor,
     Depends,
     FatalError,
     From,
@@ -370,3 +372,64 @@ def test_the_report_of_pytest_names_the_crash_and_its_rule(tmp_path):
     done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
     assert "[500, 500] == [500]" in done.stdout
     assert "simulated a crash before the acknowledgement of message o-1 in 'orders'. Write to the" in done.stdout
+
+
+async def test_the_repeat_of_a_batch_is_not_mixed_with_a_message_that_fails(app):
+    @app.consume_batches("in", int, most=3)
+    async def handle(numbers: list[int]) -> None:
+        if 4 in numbers:
+            raise FatalError("four")
+
+    async with MessageHarness(app, crashes=True) as h:
+        await h.mq.send_many("in", [1, 2, 3, 4, 5])
+        await h.run_until_idle(60)
+        assert sorted(each.payload for each in await h.dead_letters("in", int)) == [4, 5]
+
+
+async def test_a_task_that_the_crashed_run_has_not_awaited_is_no_failure(app, jobs):
+    @app.consume("in", int)
+    async def handle(message: Message[int]) -> None:
+        audit = asyncio.create_task(app.mq.send("out", "audit", message_id="audit"))
+        await app.mq.send("out", "done", message_id="done")
+        await audit
+
+    async def double(number: int) -> int:
+        return 2 * number
+
+    @jobs.task("steps", retry_after_crash=True)
+    async def steps(job: JobContext) -> None:
+        for each in [asyncio.create_task(job.step(f"s{number}", double, number)) for number in range(3)]:
+            await each
+
+    async with MessageHarness(app, jobs=jobs, crashes=True) as h:
+        await send_and_run(h, 1)
+        assert (await h.run(await steps.enqueue())).state == "succeeded"
+        gc.collect()
+        assert len(h.published(str)) == 2
+
+
+async def test_a_repeat_gets_the_state_that_the_interceptors_have_left(app):
+    class Login(ConsumeInterceptor):
+        def before_handle(self, message):
+            message.state["user"] = "ada"
+
+    @app.consume("in", int, interceptors=[Login()])
+    async def handle(message: Message[int]) -> None:
+        await app.mq.send("out", message.state.pop("user"), message_id=message.id)
+
+    async with MessageHarness(app, crashes=True) as h:
+        await send_and_run(h, 1)
+        assert outcomes(h) == ["acked"]
+
+
+async def test_two_harnesses_of_the_same_jobs_must_both_make_crashes(app, jobs):
+    @jobs.task("tell", retry_after_crash=True)
+    async def tell(job: JobContext) -> None:
+        await app.mq.send("out", "done", message_id=job.id)
+
+    async with JobsHarness(jobs, crashes=True), MessageHarness(app, jobs=jobs, crashes=True) as h:
+        await h.run(await tell.enqueue())
+        assert len(h.published(str)) == 1
+    with pytest.raises(ConfigurationError, match="give it crashes=True, too"):
+        async with JobsHarness(jobs), MessageHarness(app, jobs=jobs, crashes=True):
+            pass
