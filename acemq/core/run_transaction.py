@@ -20,14 +20,21 @@ class RunTransaction:
         """The synchronous session, or Django's connection."""
         self.loop = loop
         """The event loop of an `async` function. A plain function has none."""
-        self.is_open = True
         self.changed_jobs: set[str] = set()
         """The ids of the jobs that it has enqueued, signalled or cancelled."""
         self.after_commit: list[Callable[[], Awaitable[None]]] = []
         """Calls that the run makes when it has given its connection back. They raise no error."""
-        self._run_sync = run_sync
+        self._run_sync: RunSync | None = run_sync
         self._thread = threading.get_ident()
         self._turn = asyncio.Lock()
+
+    @property
+    def is_open(self) -> bool:
+        return self._run_sync is not None
+
+    def close(self) -> None:
+        """The function belongs to the owner of this object, so it would keep both alive in a cycle."""
+        self._run_sync = None
 
     async def write[T](self, call: Callable[[Any], T]) -> T:
         """Make a call of a job store in the transaction. For a plain function, this never suspends."""
@@ -38,7 +45,7 @@ class RunTransaction:
                 "cancel() of BlockingJobs"
             )
         async with self._turn:
-            if not self.is_open:
+            if self._run_sync is None:
                 raise FatalError(
                     f"the transaction of {self.name!r} has ended; await each enqueue, signal and cancel inside it"
                 )

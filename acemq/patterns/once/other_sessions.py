@@ -74,7 +74,7 @@ class OtherSessions:
     def stop_joining(self) -> None:
         """The commit or the rollback begins, so later calls of a job store stand alone."""
         if self.transaction is not None:
-            self.transaction.is_open = False
+            self.transaction.close()
 
     def add_dependencies(self, values: Iterable[object]) -> None:
         for value in values:

@@ -109,7 +109,7 @@ def mark_behind_pooler(connection: Connection, mark: ClaimMark) -> None:
 def check_inbox(inbox: object) -> None:
     """Refuse another store, and one whose own `claim_within` would be passed over."""
     name = type(inbox).__name__
-    if not implements(inbox, _Inbox):
+    if not implements(inbox, _ClaimsMessages):
         raise ConfigurationError(f"inbox={name} cannot claim in a transaction; pass a DbIdempotencyStore")
     for method in ("claim_within", "claim_within_sync"):
         if isinstance(inbox, DbIdempotencyStore) and getattr(type(inbox), method) is not getattr(
@@ -121,5 +121,5 @@ def check_inbox(inbox: object) -> None:
             )
 
 
-class _Inbox(Protocol):
+class _ClaimsMessages(Protocol):
     def count_claims(self, claims: int, /) -> int: ...
