@@ -14,10 +14,12 @@ from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.runs import Runs
 from acemq.testing.crashes import MAX_CRASHES, SEND_RULE, Crashes, DirectCalls
 
+_MAX_LOST_STEPS = 3
+"""A step with a new name in each run would otherwise crash for ever."""
 _SUCCESS = "the success"
 _STEP_RULE = (
     "Write to the database under once(), give each call to another service job.step_key, "
-    "and keep effects and changing values in steps"
+    "keep effects and changing values in steps, and give a step the same name in each run"
 )
 _SUCCESS_RULE = "Write to the database under once(), and give each call to another service a key, such as job.id"
 
@@ -57,7 +59,8 @@ class CrashingRuns(Runs):
         if (found := _work_of(entry)) is not None:
             work, state = found
             # Parallel steps share one crash. Otherwise a thousand of them would each run a thousand times.
-            if state == "done" and not is_held and self._strikes(run, work, f"the record of {work}", _STEP_RULE):
+            may_crash = state == "done" and not is_held and len(lost) < _MAX_LOST_STEPS
+            if may_crash and self._strikes(run, work, f"the record of {work}", _STEP_RULE):
                 if not has_crashed:
                     self._crashes.lost_steps[job.id].add(work)
             elif work in lost and not has_crashed:

@@ -35,7 +35,10 @@ type _Given = Message[Any] | Batch[Any]
 _RULES: dict[_Moment, str] = {
     "send": SEND_RULE,
     "commit": "Give each call to another service an idempotency key, such as message.id",
-    "acknowledgement": "Write to the database under once(), and give each call to another service an idempotency key",
+    "acknowledgement": (
+        "Write to the database under once(), and give each call to another service an idempotency key, "
+        "also under idempotency="
+    ),
 }
 _FAILURES = (Verdict.RETRY, Verdict.REJECT, Verdict.PARK)
 

@@ -433,3 +433,23 @@ async def test_two_harnesses_of_the_same_jobs_must_both_make_crashes(app, jobs):
     with pytest.raises(ConfigurationError, match="give it crashes=True, too"):
         async with JobsHarness(jobs), MessageHarness(app, jobs=jobs, crashes=True):
             pass
+
+
+async def test_a_step_whose_name_changes_is_reported_in_a_few_lines(jobs):
+    runs = []
+
+    async def charge() -> None:
+        runs.append("charge")
+
+    @jobs.task("pay", retry_after_crash=True)
+    async def pay(job: JobContext) -> None:
+        await job.step(f"charge {len(runs)}", charge)
+
+    async def run() -> None:
+        async with JobsHarness(jobs, crashes=True) as h:
+            await pay.enqueue()
+            await h.run_until_idle()
+
+    with pytest.raises(AssertionError, match="the same name in each run") as raised:
+        await run()
+    assert len(str(raised.value).splitlines()) == 3
