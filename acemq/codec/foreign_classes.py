@@ -24,6 +24,7 @@ from acemq.codec.class_parts import COLLECTIONS, DICTS, MAX_CACHED_CLASSES, is_p
 from acemq.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
 from acemq.codec.unset_fields import lose_unset, mark_unset, omit_unset
+from acemq.codec.written_keys import validated_as
 from acemq.core.headers import to_builtin
 from acemq.core.reasons import text_of
 
@@ -156,7 +157,7 @@ def decode_foreign(kind: Any, value: Any) -> Any:
     if kind is object:
         return value
     if is_pydantic(kind):
-        return validated(kind.__pydantic_validator__, value)
+        return validated_as(kind, kind.__pydantic_validator__, value)
     if isinstance(kind, StandIn):
         return kind.read(value)
     if _is_path(kind):
@@ -178,7 +179,7 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
     except pydantic.errors.PydanticSchemaGenerationError:  # it also has classes that only msgspec knows
         return None
     # acemq writes the names of the fields. Other services may write the aliases.
-    return lambda value: validated(adapter, value, by_alias=True, by_name=True)
+    return lambda value: validated_as(into, adapter, value, by_alias=True, by_name=True)
 
 
 # attrs

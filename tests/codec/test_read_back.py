@@ -1,5 +1,6 @@
 """Each way of sending writes the type of its payload, and refuses or warns of one that would not arrive as it is."""
 
+import itertools
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, make_dataclass
 from datetime import date, datetime
@@ -254,6 +255,9 @@ async def test_a_later_reply_that_its_own_class_would_misread_is_warned_of(mq, c
     assert MIXED_UP in caplog.text
 
 
+TICKS = itertools.count(1)
+
+
 def model_of(annotation, **options):
     return create_model("Fee", value=(annotation, Field(0, **options))).model_construct
 
@@ -262,19 +266,18 @@ def dataclass_of(annotation, **namespace):
     return make_dataclass("Fee", [("value", annotation)], namespace=namespace)
 
 
-def double(fee):
-    fee.value *= 2
+def stamp(fee):
+    fee.value = fee.value and next(TICKS)
 
 
 @pytest.mark.parametrize(
     ("make", "first", "later"),
     [
-        (model_of(int, validation_alias="Value"), 0, 500),
         (model_of(int, exclude=True), 0, 500),
         (model_of(Annotated[int, AfterValidator(abs)]), 0, -1),
-        (model_of(Annotated[int, PlainSerializer(lambda value: -value)]), 0, 1),
+        (model_of(Annotated[int, PlainSerializer(lambda value: value // 10 * 10)]), 0, 1),
         (model_of(date | str), "soon", date(2027, 1, 2)),
-        (dataclass_of(int, __post_init__=double), 0, 1),
+        (dataclass_of(int, __post_init__=stamp), 0, 1),
         (dataclass_of(list), [], [date(2027, 1, 2)]),
         (dataclass_of(Any), "", date(2027, 1, 2)),
     ],
@@ -323,13 +326,14 @@ async def test_one_warning_names_the_fields_that_change_and_none_of_their_values
 
         @field_validator("cents")
         @classmethod
-        def from_euros(cls, euros):
-            return euros * 100
+        def to_whole_euros(cls, cents):
+            return cents // 100 * 100
 
     @Jobs(MemoryJobStore()).task("charge")
     def charge(fee: Fee): ...
 
-    fee = Fee(cents=5, note="hunter2", due=date(2027, 1, 2), account="a")
+    fee = Fee(cents=0, note="hunter2", due=date(2027, 1, 2), account="a")
+    fee.cents = 5001
     for _ in range(2):
         if way == "send":
             await mq.send("q", fee)
@@ -365,23 +369,23 @@ async def test_a_tuple_may_arrive_as_a_list_where_both_are_declared(mq, family, 
 
 
 @pytest.mark.parametrize(
-    ("names", "by_name", "is_lost"),
+    ("names", "by_name"),
     [
-        ({"serialization_alias": "Cents"}, True, True),
-        ({"validation_alias": "Cents"}, False, True),
-        ({"validation_alias": "Cents"}, True, False),
-        ({"validation_alias": AliasChoices("Cents", "cents")}, False, False),
-        ({"alias": "Cents"}, False, False),
+        ({"serialization_alias": "Cents"}, True),
+        ({"validation_alias": "Cents"}, False),
+        ({"validation_alias": "Cents"}, True),
+        ({"validation_alias": AliasChoices("Cents", "cents")}, False),
+        ({"alias": "Cents"}, False),
     ],
 )
-async def test_a_field_that_its_own_class_would_not_read_is_warned_of_once(mq, names, by_name, is_lost, caplog):
+async def test_a_field_with_any_alias_arrives_without_a_warning(mq, names, by_name, caplog):
     fee = create_model("Fee", __config__={"populate_by_name": by_name}, cents=(int, Field(0, **names)))
     bill = create_model("Bill", fees=(list[fee] | None, None))
     sent = bill(fees=[fee().model_copy(update={"cents": 4})])
     for _ in range(2):
         await mq.send("q", sent)
-        assert (await mq.pull("q", bill)).payload.fees[0].cents == (0 if is_lost else 4)
-    assert caplog.text.count("`Bill.fees[…].cents` would arrive") == is_lost
+        assert (await mq.pull("q", bill)).payload.fees[0].cents == 4
+    assert not caplog.messages
 
 
 async def test_a_bus_only_warns_of_a_subclass_in_a_field(mq, caplog):

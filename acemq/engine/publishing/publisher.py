@@ -19,7 +19,7 @@ class Publisher[T]:
     ) -> None:
         self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
         # A consumer may read another class than the publisher's, such as one of its subclasses.
-        self._declared = DeclaredClasses(payload, refuses=())
+        self._declared = DeclaredClasses(payload, only_warns=True)
 
     async def publish(
         self, payload: T, *, routing_key: str | None = None, **options: Unpack[PublishOptions]

@@ -4,6 +4,7 @@ An outbox checks each message, because its transaction cannot be taken back late
 checks the values of a plain type only until one has passed.
 """
 
+import copy
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, get_args, get_origin
@@ -12,7 +13,7 @@ import msgspec
 
 from acemq._util.inspection import type_name
 from acemq.codec import MAX_CACHED_CLASSES, Codecs, Reader, classes_of
-from acemq.codec.changes import TEXT_ADVICE, Change, ChangeKind, find_changes, warn_of_changes
+from acemq.codec.changes import CONVERSION_ADVICE, TEXT_ADVICE, Change, ChangeKind, find_changes, warn_of_changes
 from acemq.codec.class_parts import field_types, is_model, is_protobuf, is_record, parts_of, union_members
 from acemq.codec.codecs import without_io
 from acemq.codec.formats import Codec, JsonCodec, as_bytes
@@ -25,6 +26,7 @@ _ADVICE: Mapping[ChangeKind, str] = {
     "subclass": "; send the class that is declared, or declare both with one_of()",
     "member": "; give each class of the union a Literal field with its own value",
     "text": f"; {TEXT_ADVICE}",
+    "converted": f"; {CONVERSION_ADVICE}",
 }
 _ANY_BODY = (Any, object, dict, bytes, None)
 """Payload classes that say nothing about the fields."""
@@ -34,14 +36,22 @@ _JSON = JsonCodec()
 class DeclaredClasses:
     """The payload classes of a destination."""
 
-    def __init__(self, payload: Any, *, refuses: tuple[ChangeKind, ...] = (*_ADVICE,)) -> None:
-        """`refuses`: the changes that raise `EncodeError`. The others are warned of."""
+    def __init__(self, payload: Any, *, allows: tuple[ChangeKind, ...] = (), only_warns: bool = False) -> None:
+        """A change that has advice raises `EncodeError`, unless it is in `allows`. The others are warned of."""
         self.into, names = classes_of(payload)
         self.names: Mapping[str, Any] = names or {}
-        self.refuses = refuses
+        self.refuses: tuple[ChangeKind, ...] = (
+            () if only_warns else (*(kind for kind in _ADVICE if kind not in allows),)
+        )
         members = (get_origin(each) or each for each in union_members(self.into))
         self.records = frozenset((*filter(is_record, members), *filter(is_protobuf, self.names.values())))
         """The classes by whose objects a direct send knows that it is meant for this destination's handler."""
+
+    def only_warning(self) -> DeclaredClasses:
+        """Return the same classes without their refusals."""
+        lenient = copy.copy(self)
+        lenient.refuses = ()
+        return lenient
 
     def refuse_subclasses(self, payloads: Iterable[object], codecs: Codecs) -> None:
         """Raise `EncodeError` for an undeclared subclass in a batch, before any of its payloads is sent."""
@@ -163,7 +173,11 @@ class ReadBack:
             reason = str(error) if isinstance(error, DecodeError) else f"decoding raises {type(error).__name__}"
             text = f"it cannot be read as {type_name(into)}: {reason}"
             return [Change("unreadable" if is_certain else "changed", text, kind)]
-        return find_changes(kind.__name__, payload, decoded, (kind, type(codec)), into)
+
+        def copy_of(value: object) -> object:
+            return codec.decode(codec.encode(value), into)
+
+        return find_changes(kind.__name__, payload, decoded, (kind, type(codec)), into, copy_of)
 
 
 def _subclasses_in(payload: object, into: Any, codec: Codec) -> list[Change]:

@@ -13,7 +13,7 @@ import msgspec
 from acemq._util.annotations import Annotations
 from acemq._util.inspection import members_of, signature_of, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
-from acemq.codec.changes import TEXT_ADVICE, find_changes, warn_of_changes
+from acemq.codec.changes import CONVERSION_ADVICE, TEXT_ADVICE, find_changes, warn_of_changes
 from acemq.codec.foreign_classes import writing_paths
 from acemq.core.message import callable_name
 from acemq.engine.consuming import wrapper_of
@@ -28,6 +28,7 @@ from acemq.errors import (
 )
 from acemq.jobs.tasks.context import JobContext
 
+_ADVICE = {"text": TEXT_ADVICE, "converted": CONVERSION_ADVICE}
 _FITTING_CACHE_SIZE = 64
 _BASE64 = ";base64"
 """Ends the content type of arguments that are no text."""
@@ -108,13 +109,17 @@ class Arguments:
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
         for name, value in arguments.items():
-            if changes := find_changes(name, value, getattr(read, name), self._task, self._annotations[name]):
+            copy = partial(self._copy_of, arguments, name)
+            if changes := find_changes(name, value, getattr(read, name), self._task, self._annotations[name], copy):
                 if severe := next((change for change in changes if change.kind != "changed"), None):
-                    advice = TEXT_ADVICE if severe.kind == "text" else "convert the value, or correct the annotation"
+                    advice = _ADVICE.get(severe.kind, "convert the value, or correct the annotation")
                     rule = f"do not fit task {self._task!r}: {severe.text}; {advice}"
                     raise JobRefusedError("arguments", list(arguments), rule)
                 warn_of_changes(f"the {type(value).__name__} for task {self._task!r}", changes)
         return to_stored(body, content_type)
+
+    def _copy_of(self, arguments: Mapping[str, object], name: str, value: object) -> object:
+        return getattr(self._reader.read(*self._codecs.write({**arguments, name: value})), name)
 
     def decode(self, payload: str, content_type: str) -> dict[str, object]:
         """Return the arguments by name. Raises `DecodeError` if they do not fit the function."""

@@ -128,7 +128,7 @@ def test_an_argument_that_would_be_garbled_is_refused_without_its_value(annotati
         (User, {"name": "a"}),
         (Event, {"type": "Event", "userName": "a", "tries": 0}),
         (File, {"data": "text"}),
-        (Label, Label("a")),
+        (Label, {"text": "a"}),
         (Tree, Tree(children=[Tree()])),
         (User, Entity("a")),
         (Any, Admin("a", "all")),
