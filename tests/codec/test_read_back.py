@@ -240,7 +240,7 @@ async def test_a_pipeline_does_not_hand_over_another_member_of_a_union(mq):
     claims = await mq.pipeline("claims", bool).step("assess", assess).step("pay", pay).start()
     await claims.send(True)
     await claims.send(False)
-    assert MIXED_UP in (await mq.pull("claims.assess.dlq", bool, wait=30)).failure.text
+    assert MIXED_UP in (await mq.pull("claims.pay.parked", dict, wait=30)).failure.text
 
 
 async def test_a_later_reply_that_its_own_class_would_misread_is_warned_of(mq, caplog):

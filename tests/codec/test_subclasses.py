@@ -147,8 +147,9 @@ async def test_a_pipeline_refuses_a_subclass_at_its_start_and_from_a_step():
         with pytest.raises(EncodeError, match="would arrive as Refund"):
             await refunds.send(PARTIAL)
         await refunds.send(Refund("o-7"))
-        dead = await mq.pull(f"{refunds.queue_for('decide')}.dlq", Refund, wait=30)
-        assert "PartialRefund, and would arrive as Refund" in dead.failure.text
+        parked = await mq.pull(f"{refunds.queue_for(refunds.steps[1])}.parked", PartialRefund, wait=30)
+        assert "PartialRefund, and would arrive as Refund" in parked.failure.text
+        assert parked.payload == PARTIAL
 
 
 @pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")

@@ -17,6 +17,8 @@ OTHER_QUEUE = "queue"
 """Another queue or reader has handled its key."""
 TOO_OLD = "age"
 """Its queue has deleted claims that could have counted for it. The detail is the reader of a stream."""
+CHANGED_RESULT = "result"
+"""It is the result of a pipeline's step, and the next step would read another value."""
 
 _FORCED_IDS = uuid.UUID("0b5f6a52-3c1d-4f0e-8a77-5d2e9c41b6f8")
 """Namespace of the ids of forced messages. With another one, two versions would give one message two ids."""
@@ -26,6 +28,7 @@ _REASONS = {
     OTHER_BODY: "a message with this id and another body was handled, so the work may be done",
     OTHER_QUEUE: "another queue or reader has handled this key, so the work may be done",
     TOO_OLD: "it is older than the claims that its queue still has, so the work may be done",
+    CHANGED_RESULT: "the step would read another value than the step before it has returned",
 }
 _ADVICE = {
     OTHER_BODY: (

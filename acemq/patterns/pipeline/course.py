@@ -3,7 +3,7 @@
 See fixtures/wire/CONTRACT.md sections 3, 4 and 13.
 """
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import Any
 
@@ -120,6 +120,11 @@ class Course(msgspec.Struct, frozen=True):
         """Return the step of the current stop. `None`: it is none that is known here."""
         stop = address_of(slip)
         return self._step_at(stop.exchange, stop.routing_key, is_name=isinstance(slip, RoutingSlip))
+
+    def queues_at(self, addresses: Iterable[ItineraryStop]) -> list[str]:
+        """Return the queues that the addresses lead to. The bindings of another exchange are not known."""
+        known = (each for each in addresses if each.exchange in ("", self.pipeline))
+        return [self.queue_of(each.routing_key) if each.exchange else each.routing_key for each in known]
 
     def destinations(self, slip: Slip, *, interop: bool) -> Sequence[tuple[str, ItineraryStop]]:
         """Return where the current stop may be, in the order in which to try: queue or exchange, and its address.
