@@ -1,4 +1,4 @@
-"""A number, bytes or a key that would arrive as text is refused, by one rule for messages, arguments and results."""
+"""A number, bytes or a key that would arrive as text is refused, by one rule for messages, arguments and signals."""
 
 import enum
 from contextlib import nullcontext
@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from pydantic import BaseModel
 
-from acemq import App, EncodeError, MemoryJobStore, RetryPolicy, Topology
+from acemq import App, EncodeError, MemoryJobStore, Topology
 from acemq.errors import JobRefusedError
 from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness
@@ -122,24 +122,6 @@ async def test_it_is_refused_as_an_argument_and_as_a_field(kind, value):
 async def test_a_json_form_and_a_place_for_text_pass(kind, value):
     await task_of(kind).enqueue(value)
     await send_as_field(kind, value)
-
-
-async def test_the_result_of_a_step_is_unfit():
-    jobs, totals = Jobs(MemoryJobStore(), retry=RetryPolicy.none()), []
-
-    async def quote() -> dict:
-        return {"price": PRICE}
-
-    @jobs.task("bill")
-    async def bill(job: JobContext) -> None:
-        totals.append((await job.step("quote", quote))["price"] * 2)
-
-    async with JobsHarness(jobs) as harness:
-        await bill.enqueue()
-        await harness.advance(2 * 3600)
-        (dead,) = await harness.dead()
-    assert not totals
-    assert "`result[…]` is Decimal, and would arrive as text" in dead.last_error
 
 
 async def test_a_path_in_a_message_is_refused_whoever_receives_it():

@@ -65,6 +65,31 @@ def test_a_step_that_changes_settings_and_reads_stays_recorded(postgres_url):
     assert labels(postgres_url) == ["of_tenant: flaky after charge 1"]
 
 
+SUM_IN_STEP = """
+from decimal import Decimal
+from django.db.models import Count, DecimalField, Sum, Value
+from acemq.contrib.django import enqueue, get_jobs
+from depot.models import Parcel
+
+def totals() -> dict:
+    return Parcel.objects.aggregate(parcels=Count("pk"), cents=Sum(Value(Decimal(400), DecimalField())))
+
+@get_jobs().task("statement")
+def statement():
+    steps.write(repr(steps.current_job().step_sync("totals", totals)))
+
+Parcel.objects.bulk_create([Parcel(label="a"), Parcel(label="b")])
+enqueue(statement)
+work()
+"""
+
+
+@pytest.mark.full
+def test_the_sum_that_a_step_returns_in_a_dict_stays_a_decimal(tmp_path):
+    run(url := f"sqlite:///{tmp_path}/depot.db", f"exec({SUM_IN_STEP!r})")
+    assert "statement: {'parcels': 2, 'cents': Decimal('800')}" in labels(url)
+
+
 SEND_ON_CONNECTION_OF_DRIVER = """
 import os
 import acemq

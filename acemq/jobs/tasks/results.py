@@ -14,9 +14,10 @@ import msgspec
 
 from acemq._util.inspection import is_union, members_of, return_annotation, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
-from acemq.codec.changes import are_equal, find_changes, warn_of_changes, warn_of_lost_zone
+from acemq.codec.changes import CONVERSION_ADVICE, Change, are_equal, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.codec.class_parts import is_record
 from acemq.codec.foreign_classes import writing_paths
+from acemq.codec.loose_places import places_for, restored
 from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp
@@ -33,9 +34,14 @@ _NO_DATA = (Awaitable, Coroutine, Ack, JobSnooze)
 class ResultCodec:
     """Encodes and decodes the results of one type. `what` names the result in errors.
 
-    A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have one more field: `type`
-    is one of the standard types, `subclass` is the annotation and the name of the class that extends it, and `unfit` is
-    an annotation that would change the value, with the reason. The result of a step also has a `stamp`.
+    A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have further fields:
+
+    - `type` is one of the standard types.
+    - `subclass` is the annotation and the name of the class that extends it.
+    - `unfit` is an annotation that would change the value, with the reason.
+    - `places` brings such a value back. Version 0.8 passes over that field, so `unfit` keeps it from reading text.
+    - `converted` is the change by a class that converts its own output again.
+    - `stamp` belongs to the result of a step.
     """
 
     def __init__(self, kind: Any, codecs: Codecs) -> None:
@@ -51,7 +57,7 @@ class ResultCodec:
             self._reader = _reader_of(kind, codecs)
 
     def encode(self, value: object, what: str, stamp: Stamp | None = None) -> EncodedResult:
-        """Encode a value, also one that does not fit. `decode` refuses that until the annotation is corrected.
+        """Encode a value, also one that does not fit. `decode` restores it, or refuses it until a correction.
 
         Raises `FatalError`: a retry would repeat the work, and fail in the same way.
         """
@@ -63,20 +69,21 @@ class ResultCodec:
             decoded = self.decode(encoded, what)
         except UnreadableResultError:
             return encoded
-        change = self._change(value, decoded, what)
-        if change is None:
+        changes = self._changes(value, decoded, what)
+        if not changes:
             return encoded
         if (named := self._as_subclass(value, decoded, what, stamp)) is not None:
             return named
-        return self._write({"result": value, "unfit": [repr(self._kind), change]}, what, stamp)
+        unfit: dict[str, object] = {"result": value, "unfit": [repr(self._kind), changes[0].text]}
+        if conversion := _conversion_among(changes):
+            unfit["converted"] = conversion
+        return self._with_places(unfit, decoded, what, stamp) or self._write(unfit, what, stamp)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
         """Return the value of a stored result, or raise `UnreadableResultError`."""
         read = self._read(encoded, what)
-        if read.unfit is not None and read.unfit[0] == repr(self._kind):
-            raise UnreadableResultError(
-                f"{what} changes when it is decoded: {read.unfit[1]}; give the function a return annotation that fits"
-            )
+        if read.unfit is not None:
+            return self._read_unfit(read, what)
         if read.subclass is not None:
             try:
                 return self._read_subclass(encoded, read.result.__class__, read.subclass[1], what)
@@ -101,6 +108,39 @@ class ResultCodec:
             ) from error
         return read
 
+    def _with_places(
+        self, unfit: dict[str, object], decoded: object, what: str, stamp: Stamp | None
+    ) -> EncodedResult | None:
+        """Encode a result with the places of its values that became text. `None`: no places bring it back."""
+        value = unfit["result"]
+        for places in places_for(value, decoded, self._kind):
+            with suppress(FatalError):  # With its places, the result may be too large. It must be kept anyway.
+                encoded = self._write({**unfit, "places": places}, what, stamp)
+                read = restored(self._read(encoded, what).result, places, self._kind)
+                if all(change.kind == "converted" for change in self._changes(value, read, what)):
+                    return encoded
+        return None
+
+    def _read_unfit(self, read: Any, what: str) -> Any:
+        value = read.result
+        annotation, change = read.unfit
+        if read.places:
+            try:
+                value = restored(value, read.places, self._kind)
+            except ValueError:
+                raise UnreadableResultError(f"{what} cannot be restored: {change}; upgrade this worker") from None
+        elif annotation == repr(self._kind):
+            raise UnreadableResultError(
+                f"{what} changes when it is decoded: {change}; give the function a return annotation that fits"
+            )
+        # The correction of such a class leaves the annotation as it is, so only a new trial can show it.
+        if read.converted and _conversion_among(self._changes(value, self._copy_of(value, what), what)):
+            raise UnreadableResultError(f"{what} changes when it is decoded: {read.converted}; {CONVERSION_ADVICE}")
+        return value
+
+    def _copy_of(self, value: object, what: str) -> Any:
+        return self._read(self._write({"result": value}, what, None), what).result
+
     def _as_subclass(self, value: object, decoded: object, what: str, stamp: Stamp | None) -> EncodedResult | None:
         """Encode an object of a subclass with the name of its class. `None`: that does not bring it back.
 
@@ -113,7 +153,7 @@ class ResultCodec:
             read = self.decode(named, what)
         except UnreadableResultError:
             return None
-        if type(read) is type(value) and self._change(value, read, what) is None:
+        if type(read) is type(value) and not self._changes(value, read, what):
             return named
         return None
 
@@ -132,17 +172,20 @@ class ResultCodec:
         except (DecodeError, HandlerTypeError) as error:
             raise UnreadableResultError(f"{what} does not fit its class {name}: {error}") from error
 
-    def _change(self, value: object, decoded: object, what: str) -> str | None:
-        """Return the change that makes a result unreadable. Smaller ones are only warned of."""
+    def _changes(self, value: object, decoded: object, what: str) -> list[Change]:
+        """Return the changes that make a result unfit. Smaller ones are only warned of."""
         if self._kind is Any:
-            return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
+            if are_equal(value, decoded):
+                return []
+            return [Change("unreadable", f"it is a {type(value).__name__}, and no type is given", None)]
         warn_of_lost_zone(what, value, decoded, (type(value), "result"))  # Many steps return the same class.
-        changes = find_changes("result", value, decoded, type(value), self._kind)
-        for change in changes:
-            if change.kind != "changed":
-                return change.text
-        warn_of_changes(what, changes)
-        return None
+        changes = find_changes("result", value, decoded, type(value), self._kind, partial(self._copy_of, what=what))
+        if not changes:
+            return changes
+        severe = [change for change in changes if change.kind != "changed"]
+        if not severe:
+            warn_of_changes(what, changes)
+        return severe
 
     @writing_paths()
     def _write(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
@@ -150,6 +193,10 @@ class ResultCodec:
             with suppress(FatalError):  # A result of nearly the largest size goes without its stamp.
                 return write_fields({**fields, "stamp": msgspec.json.encode(stamp).decode()}, self._codecs, what)
         return write_fields(fields, self._codecs, what)
+
+
+def _conversion_among(changes: list[Change]) -> str | None:
+    return next((change.text for change in changes if change.kind == "converted"), None)
 
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
@@ -236,6 +283,6 @@ def _followed(annotation: Any) -> Any:
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
 def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
-    fields: list[Any] = [("result", kind), ("type", str, "")]
+    fields: list[Any] = [("result", kind), *((name, str, "") for name in ("type", "places", "converted"))]
     fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))

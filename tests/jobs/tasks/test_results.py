@@ -76,6 +76,7 @@ async def result_of(jobs, function):
         ((1, "a"), tuple[int, str]),
         ({"a": [1]}, ...),
         (Decimal("1.10"), ...),
+        ({"total": Decimal("1.10")}, ...),
         (b"\xff", ...),
     ],
 )
@@ -168,7 +169,7 @@ async def test_a_result_that_cannot_be_kept_ends_the_job_without_a_retry(jobs, f
     assert (await jobs.get(error.job_id)).attempt == 1
 
 
-@pytest.mark.parametrize("value", [BALANCE, {"total": Decimal("1.10")}])
+@pytest.mark.parametrize("value", [BALANCE, {"day": date(2027, 1, 1)}])
 async def test_a_result_that_would_change_fails_its_reader_and_not_the_finished_job(jobs, value):
     handle = await jobs.task("t", keep_result=HOUR)(returning(value, ...)).enqueue()
     await jobs.work("default")
