@@ -533,10 +533,14 @@ class RequestTimeoutError(AcemqError, TimeoutError):
 
 
 class ResponderError(AcemqError):
-    """The responder replied that it failed. The request is in its dead-letter queue."""
+    """The responder replied that it failed. The request is in its dead-letter queue.
 
-    def __init__(self, reason: str) -> None:
+    `is_in_doubt`: it may have done the work, as after a crash or its time limit.
+    """
+
+    def __init__(self, reason: str, *, is_in_doubt: bool = False) -> None:
         self.reason = reason
+        self.is_in_doubt = is_in_doubt
         super().__init__(f"the responder failed: {reason}")
 
 

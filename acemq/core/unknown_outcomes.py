@@ -1,14 +1,25 @@
 """Tells from the error of a call whether it may have had its effect.
 
-The names of classes and attributes decide, and a few texts, as the errors of clients have no common base.
+The names of classes and attributes decide, and a few texts, as the errors of clients have no common base. For
+Python's own errors, the place where they were raised decides.
 """
 
 import re
+import sys
 from contextlib import suppress
 from typing import Any
+lazy from dis import opname
 
 from acemq.core.reasons import error_chain, flatten_errors, text_of
-from acemq.errors import FatalError, WaitTimeoutError
+from acemq.errors import (
+    BatchPublishError,
+    DecodeError,
+    FatalError,
+    PublishFailedError,
+    ResponderError,
+    StoreUnavailableError,
+    WaitTimeoutError,
+)
 
 _LOST_ANSWER = re.compile(
     r"Timeout|Connection(Reset|Aborted|Closed)|BrokenPipe|Disconnected|IncompleteRead"
@@ -24,17 +35,42 @@ _SAYS_NO_ANSWER = re.compile(
 _NOT_CONNECTED = re.compile(r"Connect(ion)?Timeout|^(Connect|ClientConnector)Error$")
 _STATUS_ATTRIBUTES = ("status_code", "status", "http_status")
 _SERVER_ERRORS = range(500, 600)
+_UNKNOWN_IN_GRPC = frozenset({"CANCELLED", "UNKNOWN", "DEADLINE_EXCEEDED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"})
+_BAD_DATA_AND_BUGS = (
+    *(ValueError, LookupError, TypeError, AttributeError, NameError),
+    *(ArithmeticError, SyntaxError, StopIteration, RuntimeError, EOFError),
+)
 
 
 def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
-    """Whether the error, or a cause of it, is a timeout, a lost connection or an HTTP status of 500 or more.
+    """Whether the outcome of the step that has raised this error is unknown.
 
-    A fatal error is the caller's own answer, so only its class counts.
+    A step or its client refuses with `raise`. If Python or its standard library raises, the step has crashed, and its
+    outcome is unknown. It is also unknown if the error, or a cause of it, is a timeout, a lost connection, an error of
+    the server, or one of acemq's errors for work that may be done.
+
+    A fatal error is the caller's own answer, so only its class counts. `DecodeError` is the answer of no step.
     """
     return any(
-        _is_lost_answer(each) if isinstance(each, FatalError) or (is_fatal and each is error) else _has_doubt(each, [])
+        isinstance(each, DecodeError) or _is_lost_answer(each)
+        if isinstance(each, FatalError) or (is_fatal and each is error)
+        else _is_crash(each) or _has_doubt(each, [])
         for each in flatten_errors(error)
     )
+
+
+def _is_crash(error: BaseException) -> bool:
+    """The last frame tells who has raised. Causes do not count, as a step may turn a `KeyError` into a refusal."""
+    if "JSONDecodeError" in _class_names(error):  # Clients such as requests raise it again.
+        return True
+    if not isinstance(error, _BAD_DATA_AND_BUGS) or (last := error.__traceback__) is None:
+        return False
+    while last.tb_next is not None:
+        last = last.tb_next
+    package = str(last.tb_frame.f_globals.get("__name__")).partition(".")[0]
+    if package in sys.stdlib_module_names:
+        return package != "unittest"  # A mock stands for a client.
+    return opname[last.tb_frame.f_code.co_code[last.tb_lasti]] != "RAISE_VARARGS"
 
 
 def _has_doubt(error: BaseException, seen: list[BaseException], *, was_connecting: bool = False) -> bool:
@@ -47,7 +83,7 @@ def _has_doubt(error: BaseException, seen: list[BaseException], *, was_connectin
         # A client that cannot connect has sent nothing, and a wait that times out has called no service.
         if (was_connecting and type(link).__module__ == "builtins") or isinstance(link, WaitTimeoutError):
             continue
-        if _is_lost_answer(link) or _is_server_error(link) or _reports_lost_answer(link):
+        if _is_lost_answer(link) or _is_server_error(link) or _reports_lost_answer(link) or _may_be_done(link):
             return True
         if any(_has_doubt(each, seen, was_connecting=was_connecting) for each in flatten_errors(link)):
             return True
@@ -72,7 +108,22 @@ def _reports_lost_answer(error: BaseException) -> bool:
     return _read(error, "connection_invalidated") is True or bool(_SAYS_NO_ANSWER.search(text_of(error)))
 
 
+def _may_be_done(error: BaseException) -> bool:
+    match error:
+        case PublishFailedError():
+            return True
+        case BatchPublishError():
+            return not error.safe_to_resend
+        case StoreUnavailableError():
+            return bool(error.job_ids)
+        case _:
+            return isinstance(error, ResponderError) and _read(error, "is_in_doubt") is True
+
+
 def _is_server_error(error: BaseException) -> bool:
+    if "RpcError" in _class_names(error) and callable(code := _read(error, "code")):
+        with suppress(Exception):  # Another library may have a class of this name.
+            return _read(code(), "name") in _UNKNOWN_IN_GRPC
     response: Any = _read(error, "response")
     statuses = [_read(each, name) for each in (error, response) for name in _STATUS_ATTRIBUTES]
     with suppress(LookupError, TypeError):

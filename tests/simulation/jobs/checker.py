@@ -618,7 +618,7 @@ def sagas_are_done_or_undone(scenario, history):
     sagas.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
     sagas.md: "A cancel lets the running step end, and then undoes the saga."
     sagas.md: "**The failed step is not undone.**"
-    sagas.md: "the saga ends as `unresolved`, never as `compensated`"
+    sagas.md: "the saga ends as `unresolved`"
     sagas.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
     sagas.md: "After it, the running step may end, and then the undoing begins."
     """
