@@ -1,6 +1,6 @@
-"""Calls functions of acemq when a SQLAlchemy session begins or ends a transaction.
+"""Calls functions of acemq when a SQLAlchemy session begins or ends a transaction, or flushes.
 
-Listeners for each session would cost hundreds of calls for each message, so five listen to the class. Import this
+Listeners for each session would cost hundreds of calls for each message, so six listen to the class. Import this
 module early: a new listener fails the sessions that are within another listener of that event.
 """
 
@@ -11,7 +11,9 @@ from typing import Literal, get_args
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
-type SessionEvent = Literal["after_begin", "before_commit", "after_commit", "after_rollback", "after_transaction_end"]
+type SessionEvent = Literal[
+    "after_begin", "before_flush", "before_commit", "after_commit", "after_rollback", "after_transaction_end"
+]
 type Hook = Callable[..., object]
 """It gets the arguments of SQLAlchemy's event."""
 

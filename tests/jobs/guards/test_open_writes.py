@@ -104,8 +104,7 @@ async def test_a_step_that_leaves_a_write_is_refused_even_if_its_task_catches_al
     job, entries = await run(handler)
     assert (is_refused(job, "book"), job.attempt, entries) == (True, 1, [0])
     assert job.last_error.endswith(
-        "so a rollback could lose it; give the step a transaction of its own, outside of that one, "
-        "or flush before the step; then requeue the job"
+        "so a rollback could lose it; give the step a transaction of its own, outside of that one; then requeue the job"
     )
 
 
@@ -211,13 +210,48 @@ async def test_writes_that_a_retry_makes_again_are_no_reason_for_a_refusal(run, 
     assert (job.state, entries[-1]) == ("succeeded", 5)
 
 
-async def test_a_step_whose_query_flushes_the_changes_of_its_task_is_told_to_flush_first(run):
+@pytest.mark.parametrize(("write", "expected"), [(add, [0, 5]), (change, [5]), (delete, [])])
+async def test_a_step_may_flush_the_changes_of_its_task_by_a_query(run, write, expected):
     async def handler(job, session, entry):
-        await add(session, entry)
+        await write(session, entry)
         await job.step("read", read, session)
+        await fail_once(job)
 
-    job, _ = await run(handler)
-    assert (is_refused(job, "read"), "or flush before the step" in job.last_error) == (True, True)
+    job, entries = await run(handler)
+    assert (job.state, entries) == ("succeeded", expected)
+
+
+@each_write
+@pytest.mark.parametrize("is_same_flush", [True, False])
+async def test_a_write_of_a_step_is_not_excused_by_a_flush_for_its_task(run, write, is_same_flush):
+    async def book(session, entry):
+        if not is_same_flush:
+            await read(session)
+        await write(session, entry)
+        await read(session)
+
+    async def handler(job, session, entry):
+        entry.cents = 1
+        await job.step("book", book, session, entry)
+
+    job, entries = await run(handler)
+    assert (is_refused(job, "book"), entries) == (True, [0])
+
+
+async def test_a_change_that_a_parallel_step_has_made_is_not_flushed_unnoticed(run, sim):
+    async def book(session):
+        await add(session, None)
+        await sim.sleep(2)
+
+    async def read_later(session):
+        await sim.sleep(1)
+        await read(session)
+
+    async def handler(job, session, entry):
+        await asyncio.gather(job.step("book", book, session), job.step("read", read_later, session))
+
+    job, entries = await run(handler)
+    assert (is_refused(job, "read"), entries) == (True, [0])
 
 
 @pytest.mark.parametrize("given", ["session", "object"])

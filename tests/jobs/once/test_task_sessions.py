@@ -14,7 +14,7 @@ from tests.jobs.once.conftest import entry, on_each_database
 
 REFUSAL = (
     "step 'book' leaves a write or a lock in the transaction of its task, so a rollback could lose it; "
-    "give the step once(), and call other services in another step, or flush before the step; then requeue the job"
+    "give the step once(), and call other services in another step; then requeue the job"
 )
 
 

@@ -1,6 +1,6 @@
 """Tells whether a step leaves a write or a lock in a session or connection of SQLAlchemy."""
 
-from collections.abc import Awaitable, Callable, Container, Generator, Iterator
+from collections.abc import Awaitable, Callable, Container, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from types import coroutine
@@ -11,6 +11,7 @@ from sqlalchemy.orm import InstanceState, PassiveFlag, Session
 
 from acemq._drivers.sql.caller_transaction import is_autocommit
 from acemq._drivers.sql.commit_calls import CommitCalls, commit_calls_of, follow_commit
+from acemq._drivers.sql.session_hooks import add_session_hook, open_connections, remove_session_hook
 from acemq._guards import STARTED_WORK, StartedWork, takes_locks
 
 type Changes = dict[InstanceState[Any], list[object]]
@@ -32,6 +33,8 @@ class SessionStep:
         self._earlier = {each: changes for each in self._first if (changes := _changes_in(each)) is not None}
         self._marks: dict[CommitCalls, Callable[[], None]] = {}
         """For each transaction, a call that stays among its calls for as long as it has a write of the step."""
+        self._flushing_for_task: set[Session] = set()
+        """The sessions whose running flush has only changes of the task."""
 
     @contextmanager
     def running(self, work: StartedWork) -> Generator[None]:
@@ -41,7 +44,22 @@ class SessionStep:
         finally:
             del _RUNNING[work]
 
+    def begin_flush(self, session: Session, others: Iterable[SessionStep]) -> None:
+        """Excuse the flush if it has changes, and neither this step nor a parallel one has made any of them."""
+        is_of_task = session in self._sessions() and _changes_in(session) and not self._own_changes(session)
+        if is_of_task and not any(session in each._earlier and each._own_changes(session) for each in others):
+            self._flushing_for_task.add(session)
+            # A flush has a transaction of its own, which also ends after an error.
+            add_session_hook(session, "after_transaction_end", self._end_flush)
+
+    def _end_flush(self, session: Session, transaction: object) -> None:
+        remove_session_hook(session, "after_transaction_end", self._end_flush)
+        self._flushing_for_task.discard(session)
+        self._earlier[session] = _changes_in(session) or {}
+
     def note_write(self, connection: Connection) -> None:
+        if any(connection in open_connections(each) for each in self._flushing_for_task.copy()):
+            return
         calls = follow_commit(connection)
         if self._marks.get(calls) not in calls.writes:
             self._marks[calls] = lambda: None
@@ -108,6 +126,15 @@ def note_unguarded_session() -> None:
     if _RUNNING:
         for step in _steps_of_caller():
             step.guard_sessions()
+
+
+def note_flush(session: Session, *_: object) -> None:
+    """A query of a step flushes the changes of its task, because autoflush is SQLAlchemy's default."""
+    if _RUNNING:
+        own = [*_steps_of_caller()]
+        others = [each for each in _RUNNING.copy().values() if each not in own]
+        for step in own:
+            step.begin_flush(session, others)
 
 
 def note_statement(connection: Connection, statement: str) -> None:
