@@ -30,7 +30,7 @@ def cut(text: str | None, most: int = 200) -> str:
 
 
 def cut_error(text: str | None, most: int = 200) -> str:
-    """Each role sees errors, and a driver may have written its URL into one."""
+    """A driver may have written its URL into an error."""
     return cut(without_secrets(text or ""), most)
 
 

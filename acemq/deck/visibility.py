@@ -1,6 +1,7 @@
 """Decides what each role sees. Every value on its way into a page passes `visible_to`.
 
 Contents are the bodies, headers, arguments and results that a program has written, and the key of an encrypted body.
+So are the texts and tracebacks of errors, which may quote any of these.
 """
 
 from collections.abc import Callable, Mapping
@@ -12,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.deck.access import Operator, Role, check_role
+from acemq.deck.hidden_errors import without_error_texts
 from acemq.jobs import JobRecord, TimelineEntry
 from acemq.jobs.formats.headers import is_reserved
 from acemq.jobs.tasks.records import REDACTED
@@ -79,9 +81,10 @@ _RULES: dict[type, Callable[[Any], object]] = {
 def _without_contents(value: Any) -> Any:
     """Apply the rules at any depth. A value without contents is returned as it is, not as a copy."""
     kind = cast("Any", type(value))
+    if is_struct := msgspec.Struct in kind.__mro__:
+        value = without_error_texts(value)
     if kind in _RULES:
         return _RULES[kind](value)
-    is_struct = msgspec.Struct in kind.__mro__
     if is_struct or dict in kind.__mro__:
         members: dict[str, Any] = msgspec.structs.asdict(value) if is_struct else value
         items = list(members.values())

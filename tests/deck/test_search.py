@@ -49,7 +49,7 @@ async def test_an_act_has_all_filters_of_its_view(mq):
 
 @pytest.mark.parametrize(
     ("where", "status"),
-    [("error~503", 200), (" body ~1", 403), ("header.x=1", 403), ("<b>", 400), ("error~", 400), ("fault!=12", 400)],
+    [("attempt=1", 200), (" body ~1", 403), ("header.x=1", 403), ("<b>", 400), ("error~", 400), ("fault!=12", 400)],
 )
 async def test_a_filter_is_checked_and_one_on_contents_needs_their_role(mq, where, status):
     assert (await visitor_of(mq, "view").open("dead", source=DEAD, where=where)).status == status

@@ -25,7 +25,9 @@ async def test_a_stopped_reader_is_resumed_and_its_entry_skipped_once_by_those_w
         await stream.publish_many(range(4))
         await until_stop(1)
         shown = await viewer.press(await viewer.open(), "See the reader")
-        assert ("no such user" in shown.text, "acts/" in shown.html) == (True, False)
+        assert ("needs the role operate" in shown.text, "no such user" in shown.text) == (True, False)
+        assert "acts/" not in shown.html
+        assert "no such user" in (await operator.press(await operator.open(), "See the reader")).text
 
         del seen.answers[1]
         reader = await operator.open(shown.response.url)

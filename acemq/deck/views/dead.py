@@ -151,7 +151,7 @@ async def show_message(visit: Visit, source: str, id: str) -> Response:
         except dead_letters.AmbiguousIdError:
             return redirect(visit.request, address("dead", source=source, where=f"id={id}"))
     refusal = await _why_not_correctable(visit, source, message) if visit.operator.may("purge") else None
-    facts = message_facts(message)
+    facts = [each for each in message_facts(message) if each[0] != "error"]  # `visible_to` does not know facts.
     warning = message.force_warning
     return visit.page("message.html", source=source, message=message, facts=facts, refusal=refusal, warning=warning)
 

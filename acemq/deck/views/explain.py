@@ -12,6 +12,7 @@ from acemq.deck.charts import TimeAxis
 from acemq.deck.readings import QUICK_ANSWER_WAIT
 from acemq.deck.repairs import Repairs, page_of
 from acemq.deck.responses import redirect
+from acemq.deck.visibility import visible_to
 from acemq.deck.visit import Visit
 from acemq.ops.explain import TreePart, explain
 from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
@@ -30,7 +31,7 @@ async def show_explanation(visit: Visit, id: str) -> Response:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")
     sources = replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT)
     async with visit.readings.turn("fetch"):
-        found = await explain(sources, id, bodies=visit.sees_contents)
+        found = visible_to(visit.operator, await explain(sources, id, bodies=visit.sees_contents))
     parts = list(all_parts(found.parts))
     return visit.page(
         "explain.html",

@@ -55,6 +55,8 @@ class Entry(msgspec.Struct, frozen=True):
     """One sentence. It may quote any text of a user, so a surface must escape it."""
     next_step: NextStep
     age: timedelta | None = None
+    quoted_error: str = ""
+    """The part of `detail` that is the text of an error. The Deck hides it from the role `view`."""
 
     @property
     def level(self) -> Literal["stopped", "watch"]:

@@ -95,12 +95,14 @@ async def failing_entries(
         if worst := max(own, key=lambda route: sum(judged[route].failed), default=None):
             name, task = worst
             whose = f"job queue {name}" if match.task is None else f"{task} in job queue {name}"
-            detail = f"{failed:,} of the last {ended:,} runs of {whose} have failed; {task}: {quoted(errors[worst])}"
+            error = quoted(errors[worst])
+            detail = f"{failed:,} of the last {ended:,} runs of {whose} have failed; {task}: {error}"
             # The store selects by the reason, so the list finds the jobs also behind many newer ones.
             reason = None if any(job.id == last[worst].id for job in newest.rows) else last[worst].reason
             given = {"--queue": name, "--task": match.task, "--reason": reason}
             options = {"--retrying": None, **{option: str(value) for option, value in given.items() if value}}
-            entries.append(Entry("job store", "failing", name, detail, NextStep("jobs ls", options=options)))
+            step = NextStep("jobs ls", options=options)
+            entries.append(Entry("job store", "failing", name, detail, step, quoted_error=error))
     return entries
 
 

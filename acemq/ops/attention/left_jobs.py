@@ -23,5 +23,6 @@ async def left_findings(store: JobStore, now: datetime) -> Findings:
         if job is not None and not job.finished_at and (wait := BuildWait.after(await store.attempts(job.id))):
             detail = f"a job of {job.task} {AWAITS_BUILD}: {quoted(wait.cause)}"
             age = max(now - wait.since, timedelta())
-            entries[job.task] = Entry("job store", "stalled", job.id, detail, NextStep("jobs show", (job.id,)), age)
+            step = NextStep("jobs show", (job.id,))
+            entries[job.task] = Entry("job store", "stalled", job.id, detail, step, age, quoted(wait.cause))
     return Findings(tuple(entries.values()))

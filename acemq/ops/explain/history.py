@@ -42,6 +42,8 @@ class Event(msgspec.Struct, frozen=True):
     attempt: int | None = None
     message: str | None = None
     """The id of the message, if the event is not about a job."""
+    quoted_error: str = ""
+    """The part of `detail` that is the text of an error. The Deck hides it from the role `view`."""
 
 
 class Standing(msgspec.Struct, frozen=True):

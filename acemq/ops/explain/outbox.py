@@ -96,11 +96,13 @@ def _events_of_record(
     yield Event(record.created_at, "written", where, f"for {describe_target(record.exchange, record.routing_key)}")
     error = record.last_error or ""
     if ended_at is None and is_unconfirmed(record):
-        yield Event(None, "now", where, error)
+        yield Event(None, "now", where, error, quoted_error=error)
     elif is_retired:
-        yield Event(None, "now", where, f"retired: {error}")
+        yield Event(None, "now", where, f"retired: {error}", quoted_error=error)
+    elif ended_at is None and record.attempts:
+        yield Event(None, "now", where, f"{_wait_of(record)}: {error}", quoted_error=error)
     elif ended_at is None:
-        yield Event(None, "now", where, f"{_wait_of(record)}: {error}" if record.attempts else _wait_of(record))
+        yield Event(None, "now", where, _wait_of(record))
     elif error.startswith(DISCARDED):
         yield Event(ended_at, "discarded", where, error.removeprefix(DISCARDED))
     else:

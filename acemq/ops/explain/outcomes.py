@@ -170,7 +170,8 @@ class Evidence(msgspec.Struct, frozen=True):
                 state, waits = ("may wait", "may wait") if reason else ("held up", "waits")
                 summary = f"Published, but {waits} behind the halt in {halt.name}, partition {halt.partition}"
                 note = f"partition {halt.partition} is halted by message {halt.message_id}: {halt.error}"
-                return PartOutcome(state, "under way", summary, record.outcome.at, note, next_step=step_for(halt))
+                at, step = record.outcome.at, step_for(halt)
+                return PartOutcome(state, "under way", summary, at, note, next_step=step, quoted_error=halt.error)
         if reason is not None:
             return replace(record.outcome, note=reason)
         note = "it is in its queue, runs now, or waits for a retry"

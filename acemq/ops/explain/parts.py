@@ -29,6 +29,8 @@ class PartOutcome(msgspec.Struct, frozen=True):
     """The place of the error in the code, as `module:function`."""
     next_step: NextStep | None = None
     stop: OrderedStop | None = None
+    quoted_error: str = ""
+    """The part of `note` that is the text of an error. The Deck hides it from the role `view`."""
 
 
 class OrderedStop(msgspec.Struct, frozen=True):

@@ -74,8 +74,9 @@ def _spellings(body: bytes) -> Iterator[str]:
 
 
 def reads_contents(text: str) -> bool:
-    """Whether a filter tests the body or a header."""
-    return text.startswith(("body", HEADER))
+    """Whether a filter tests the body, a header or the text of the error."""
+    form = _SYNTAX.fullmatch(text)
+    return text.startswith(("body", HEADER)) or (form is not None and form["field"].strip() == "error")
 
 
 def for_audit(text: str) -> str:
