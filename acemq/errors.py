@@ -697,7 +697,7 @@ class SoftTimeoutError(JobStoppedError):
 
 
 class ThrottledError(JobError):
-    """A handler raises it when another service limits its rate. The job runs again after `retry_after`."""
+    """A handler raises it when another service limits its rate. The job waits at least `retry_after`."""
 
     def __init__(self, text: str = "", *, retry_after: timedelta | float) -> None:
         # The value comes from the other service. If it is no time, the worker logs that and applies the task's policy.

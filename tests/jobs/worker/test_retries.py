@@ -103,6 +103,39 @@ async def test_only_a_given_maximum_age_lets_a_service_ask_for_more_than_a_day(s
     assert ("max_age= allows more" in caplog.text) == (days == 1)
 
 
+@pytest.mark.parametrize("in_step", [False, True])
+@pytest.mark.parametrize(
+    ("failure", "waits"),
+    [(ThrottledError(retry_after=1), [10, 20, 40]), (ThrottledError(retry_after=30), [30, 30, 40])],
+)
+async def test_a_throttled_job_waits_at_least_as_long_as_a_failed_one(sim, failure, waits, in_step):
+    starts, policy = [], RetryPolicy.delays(10, 20, 40).with_jitter(0)
+
+    async def call():
+        starts.append(sim.clock.monotonic())
+        raise failure
+
+    @sim.jobs.task("call", retry=RetryPolicy.none() if in_step else policy)
+    async def task(job: JobContext):
+        await (job.step("call", call, retry=policy) if in_step else call())
+
+    await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(300)
+    assert [later - first for first, later in pairwise(starts)] == pytest.approx(waits, abs=0.1)
+
+
+async def test_the_delay_of_an_ack_is_exact_even_if_the_policy_waits_longer(sim):
+    @sim.jobs.task("call")
+    async def call():
+        return Ack.retry(ThrottledError(retry_after=5), delay=1)
+
+    handle = await call.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance()
+    assert (await handle.get()).due_at - sim.clock.now() == timedelta(seconds=1)
+
+
 async def test_a_retry_beyond_the_maximum_age_is_reported_as_dead(sim):
     @sim.jobs.task("call", max_age=timedelta(hours=1))
     async def call():

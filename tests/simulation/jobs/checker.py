@@ -180,7 +180,7 @@ def attempts_are_counted_and_on_time(scenario, history):
     jobs.md: "They run again from their beginning, which costs no attempt, if their task has more than one"
     jobs.md: "The outage costs no attempt."
     jobs.md: "A delayed job becomes due by the store's clock."
-    jobs.md: "runs again after that time, if it has an attempt left"
+    jobs.md: "the job waits for that time or for the policy's, whichever is longer"
     jobs.md: "without a heartbeat, other workers recover a worker's jobs"
     """
     starts = {(start.label, start.fence): start for start in history.starts()}
@@ -214,9 +214,8 @@ def attempts_are_counted_and_on_time(scenario, history):
                     used -= 1
                     wait = times.THROTTLE_SECONDS if run.result == "snooze" and not run.cancelled else 0
                 else:
-                    wait = (
-                        times.THROTTLE_SECONDS if run.result in ("throttle", "retry_later") else task.wait_after(used)
-                    )
+                    asked = times.THROTTLE_SECONDS if run.result in ("throttle", "retry_later") else 0
+                    wait = asked if run.result == "retry_later" else max(asked, task.wait_after(used))
                 if run and run.result in ("fail", "throttle", "retry_later", "snooze") and change.state == "pending":
                     yield from _wrong_due_time(scenario, history, run, change, wait)
 

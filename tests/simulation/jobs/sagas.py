@@ -197,7 +197,7 @@ def _wrong_attempts(scenario, history, label, calls):
             yield f"{label} repeats step {one.step} at {later.at:.3f}, which has not failed"
         elif is_same and not (one.is_undo and task.undo_has_attempts) and not history.happened({"clock_ahead"}):
             trouble = source.undo_trouble if one.is_undo else source.trouble
-            wait = times.THROTTLE_SECONDS if trouble == "throttle" else task.retry_seconds
+            wait = max(times.THROTTLE_SECONDS if trouble == "throttle" else 0, task.retry_seconds)
             if trouble == "fatal" or later.at < one.ended + wait - 0.01 or later.fence == one.fence:
                 yield f"{label} tries step {one.step} again at {later.at:.3f}, too early, in vain or in the same run"
     is_cut_short = task.has_timeout or any(each.label == label for each in history.happened(CANCELS))

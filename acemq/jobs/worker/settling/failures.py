@@ -156,8 +156,13 @@ def decide(
         reason = DeadReason.TIMEOUT
     else:
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
-    asked = result.delay if isinstance(result, Ack) else _limited(failure.retry_after, task)
-    return _retry(job, task, attempt, asked, reason, describe(task, reason, error))
+    if isinstance(result, Ack):
+        return _retry(job, task, attempt, result.delay, reason, describe(task, reason, error))
+    outcome = _retry(job, task, attempt, None, reason, describe(task, reason, error))
+    # A provider names its shortest wait. In place of the policy's, that would use up the attempts within seconds.
+    if (shortest := _limited(failure.retry_after, task)) is not None and isinstance(outcome, Retry):
+        return replace(outcome, delay=max(outcome.delay, min(shortest, LONGEST_DELAY)))
+    return outcome
 
 
 def is_sure_retry(outcome: JobOutcome | None, attempt: int, limit: int | None, time_left: timedelta | None) -> bool:
