@@ -117,7 +117,8 @@ def _worker_options(program: Program | None) -> dict[Jobs, dict[str, Any]]:
     """Return the options of one worker for each `Jobs`, which does the work of all its `App.work`."""
     found: dict[Jobs, dict[str, Any]] = {}
     for work in () if program is None else program.workers:
-        options = found.setdefault(work.jobs, {"queues": (), "concurrency": 0})
+        options = found.setdefault(work.jobs, {"queues": (), "concurrency": 0, "queues_of_workers": []})
+        options["queues_of_workers"].append(work.queues)
         options["queues"] = tuple(dict.fromkeys((*options["queues"], *work.queues)))
         options["concurrency"] += WorkerSettings(**work.options).concurrency
     return found

@@ -87,6 +87,7 @@ class SteppedWorker:
         queues: Sequence[str] | None = None,
         concurrency: int = _SETTINGS.concurrency,
         threads: HandlerThreads | None = None,
+        queues_of_workers: Sequence[Sequence[str]] = (),
     ) -> None:
         """`queues`: those that it serves. Default: all. `threads` replace those that call plain functions."""
         self.runtime = runtime
@@ -103,6 +104,7 @@ class SteppedWorker:
             concurrency=concurrency, in_flight=0, started_at=runtime.clock.now(),
         )  # fmt: skip
         self._context = WorkerContext(runtime, middlewares, _SETTINGS, retention, lambda: self._record, _interrupt_test)
+        self._context.queues_of_workers = queues_of_workers
         self._context.threads = threads or self._context.threads
         self._store = self._context.store
         runs = None if crashes is None else CrashingRuns(self._context, crashes)

@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cached_property
 from typing import Any
 
@@ -24,6 +24,8 @@ class WorkerContext:
     """The worker's own task."""
     children: ChildPool | None = None
     """A test harness has none: there a task with `process=True` runs in a thread, with the test's mocks and store."""
+    queues_of_workers: Sequence[Collection[str]] = ()
+    """In a test harness, the queues of each worker of the `App`. The harness has one worker in their place."""
 
     def __init__(
         self,

@@ -3,10 +3,11 @@
 import asyncio
 
 import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import RetryPolicy
+from acemq import App, RetryPolicy
 from acemq.jobs import BlockingJobs, JobContext, Jobs
-from acemq.testing import JobsHarness
+from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs import child_tasks
 
 
@@ -130,3 +131,25 @@ async def test_a_child_process_is_refused_only_a_job_of_the_same_queue(tmp_path)
     async with jobs, jobs.work("default"), jobs.work("prices"):
         assert is_refused(await (await parent.enqueue(url, "default")).wait())
         assert await (await parent.enqueue(url, "prices")).result() == "succeeded"
+
+
+@pytest.mark.parametrize("has_own_worker", [False, True])
+async def test_the_harness_of_an_app_refuses_a_wait_as_the_workers_of_that_app_do(has_own_worker, tmp_path):
+    app = App(name="shop", database=create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db"))
+    jobs = app.jobs()
+    if has_own_worker:
+        app.work(jobs, "prices")
+
+    @jobs.task("price", queue="prices", keep_result=60)
+    async def price() -> int:
+        return 5
+
+    @jobs.task("parent")
+    async def parent() -> None:
+        await (await price.options(delay=1).enqueue()).result()
+
+    async with MessageHarness(app) as harness:
+        handle = await parent.enqueue()
+        await harness.advance(10)
+        job = await handle.get()
+    assert job.state == "succeeded" if has_own_worker else is_refused(job)

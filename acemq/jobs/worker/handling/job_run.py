@@ -545,9 +545,14 @@ class JobRun:
         return not self.is_over and self.cancelled is not CancelReason.LEASE_LOST and self.lease_left > 0
 
     def shares_worker_with(self, other: JobRecord) -> bool:
-        """A harness serves all queues, which says nothing about the workers of the program."""
-        worker = self._worker
-        queues = (self.job.queue,) if worker.children is None else worker.describe().queues
+        """A harness serves all queues, so there the workers of the `App` decide. A child knows only its own queue."""
+        worker, own = self._worker, self.job.queue
+        if worker.children is not None:
+            queues = worker.describe().queues
+        elif self.task.defaults.process:
+            queues = (own,)
+        else:
+            queues = (own, *(queue for served in worker.queues_of_workers if own in served for queue in served))
         return not self.is_over and other.queue in queues and other.task in worker.runtime.tasks
 
     def lease_lost_error(self) -> LeaseLostError:
