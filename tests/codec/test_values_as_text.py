@@ -185,3 +185,18 @@ async def test_only_a_sender_that_knows_the_class_of_the_receiver_refuses():
         await app.mq.publish("prices", "changed", order)
         await until(lambda: arrived)
     assert arrived == [{7: PRICE}]
+
+
+@pytest.mark.parametrize("kind", [dict, dict[str, Any]])
+async def test_a_dict_is_sent_to_a_queue_by_its_name_in_its_json_form(kind):
+    app, booked = App("memory://", name="shop"), []
+    app.declare(Topology().queue("ledger"))
+
+    @app.consume("ledger", kind)
+    async def book(line) -> None:
+        booked.append(line.payload)
+
+    async with app.lifespan():
+        await app.mq.send("ledger", {"fee": PRICE})
+        await until(lambda: booked)
+    assert booked == [{"fee": "9.90"}]
