@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 
 import pytest
-from sqlalchemy import ForeignKey, create_engine, insert, make_url, select, text
+from sqlalchemy import JSON, ForeignKey, PickleType, create_engine, insert, make_url, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.mutable import MutableDict
 from sqlalchemy.orm import Mapped, Session, composite, mapped_column, relationship
 from sqlalchemy.pool import StaticPool
 
@@ -236,6 +237,39 @@ async def test_a_write_of_a_step_is_not_excused_by_a_flush_for_its_task(run, wri
 
     job, entries = await run(handler)
     assert (is_refused(job, "book"), entries) == (True, [0])
+
+
+class Payment(Base):
+    __tablename__ = "payments_with_details"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    details: Mapped[dict] = mapped_column(MutableDict.as_mutable(JSON))
+    receipt: Mapped[SimpleNamespace | None] = mapped_column(PickleType)
+
+
+@pytest.mark.parametrize(
+    ("write", "receipt", "state"),
+    [
+        (lambda payment: payment.details.update(charge="ch_1"), None, "dead"),
+        (lambda payment: payment.details["tries"].append("ch_1"), None, "dead"),
+        (lambda payment: setattr(payment.receipt, "charge", "ch_1"), SimpleNamespace(), "dead"),
+        (lambda payment: None, None, "succeeded"),
+    ],
+    ids=["entry", "nested", "opaque", "none"],
+)
+async def test_a_change_in_place_is_not_excused_by_a_flush_for_the_task(run, write, receipt, state):
+    async def charge(session, payment):
+        write(payment)
+        session.flush()
+
+    async def handler(job, session, entry):
+        session.add(payment := Payment(details={"tries": []}))
+        session.flush()
+        payment.details["state"], payment.receipt = "paying", receipt
+        await job.step("charge", charge, session, payment)
+
+    job, _ = await run(handler)
+    assert job.state == state
+    assert state == "succeeded" or is_refused(job, "charge")
 
 
 async def test_a_change_that_a_parallel_step_has_made_is_not_flushed_unnoticed(run, sim):

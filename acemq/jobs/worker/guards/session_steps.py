@@ -6,19 +6,23 @@ from functools import partial
 from types import coroutine
 from typing import Any
 
-from sqlalchemy import Connection, inspect
+from sqlalchemy import ClauseElement, Connection, inspect
 from sqlalchemy.orm import InstanceState, PassiveFlag, Session
 
 from acemq._drivers.sql.caller_transaction import is_autocommit
 from acemq._drivers.sql.commit_calls import CommitCalls, commit_calls_of, follow_commit
 from acemq._drivers.sql.session_hooks import add_session_hook, open_connections, remove_session_hook
 from acemq._guards import STARTED_WORK, StartedWork, takes_locks
+from acemq.codec.changes import field_values
+from acemq.codec.class_parts import COLLECTIONS, DICTS, is_record
 
 type Changes = dict[InstanceState[Any], list[object]]
-"""The objects that await a flush, each with its new values."""
+"""The objects that await a flush, each with its new values and their parts, which are compared by identity."""
 
 _WITH_UNLOADED_COLLECTIONS = PassiveFlag.PASSIVE_NO_INITIALIZE | PassiveFlag.INCLUDE_PENDING_MUTATIONS
 """Otherwise a step that loads a collection would seem to make the task's earlier changes of it."""
+_END, _OPAQUE = object(), object()
+"""These follow the parts of a value, and a value that may change in place unseen."""
 _RUNNING: dict[StartedWork, SessionStep] = {}
 
 
@@ -46,7 +50,10 @@ class SessionStep:
 
     def begin_flush(self, session: Session, others: Iterable[SessionStep]) -> None:
         """Excuse the flush if it has changes, and neither this step nor a parallel one has made any of them."""
-        is_of_task = session in self._sessions() and _changes_in(session) and not self._own_changes(session)
+        changes = _changes_in(session) if session in self._sessions() else None
+        if not changes or any(each is _OPAQUE for values in changes.values() for each in values):
+            return
+        is_of_task = not self._own_changes(session)
         if is_of_task and not any(session in each._earlier and each._own_changes(session) for each in others):
             self._flushing_for_task.add(session)
             # A flush has a transaction of its own, which also ends after an error.
@@ -178,6 +185,34 @@ def _changes_in(session: Session) -> Changes | None:
 
 def _new_values(state: InstanceState[Any]) -> list[object]:
     """The history of a composite would load its columns."""
-    attributes = (*state.mapper.column_attrs, *state.mapper.relationships)
-    histories = (state.get_history(each.key, _WITH_UNLOADED_COLLECTIONS) for each in attributes)
-    return [value for each in histories for value in sorted((*each.added, *each.deleted), key=id)]
+
+    def changed(key: str) -> list[object]:
+        history = state.get_history(key, _WITH_UNLOADED_COLLECTIONS)
+        return sorted((*history.added, *history.deleted), key=id)
+
+    columns = [value for each in state.mapper.column_attrs for value in changed(each.key)]
+    return [*_with_parts(columns), *(value for each in state.mapper.relationships for value in changed(each.key))]
+
+
+def _with_parts(values: Iterable[object]) -> Iterator[object]:
+    """A value that is changed in place, such as the dict of a JSON column, keeps its identity."""
+    left: list[Any] = [*values]
+    seen = {id(_END)}
+    while left:
+        yield (value := left.pop())
+        if id(value) in seen:
+            continue
+        seen.add(id(value))
+        kind: Any = value.__class__
+        if issubclass(value.__class__, COLLECTIONS):
+            left += (_END, *value)
+        elif issubclass(value.__class__, DICTS) or is_record(kind):
+            fields = field_values(value)
+            left += (_END, *fields, *fields.values())
+        elif not _is_immutable(kind):
+            yield _OPAQUE
+
+
+def _is_immutable(kind: Any) -> bool:
+    """A class that hashes its value does not change it. Nor does an expression of SQL, such as `func.now()`."""
+    return kind.__hash__ not in (None, object.__hash__) or issubclass(kind, ClauseElement)
