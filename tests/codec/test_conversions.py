@@ -1,6 +1,7 @@
 """A class that converts its own output again is refused. One that only differs after decoding is sent."""
 
 import itertools
+import math
 from dataclasses import dataclass, field
 
 import attrs
@@ -8,7 +9,9 @@ import pytest
 from pydantic import BaseModel, Field, field_validator
 
 from acemq import App, EncodeError, JobRefusedError, MemoryJobStore, MsgpackCodec, Topology
+from acemq.codec import Codecs
 from acemq.jobs import Jobs
+from acemq.jobs.tasks.results import ResultCodec
 from acemq.testing import MessageHarness
 
 TICKS = itertools.count()
@@ -65,6 +68,23 @@ class Customer(BaseModel):
         return email.lower()
 
 
+class Tags(BaseModel):
+    ids: list[int]
+
+    @field_validator("ids")
+    @classmethod
+    def unique(cls, ids):
+        return list(set(ids))  # 7 and 15 have the same slot, so each pass swaps them.
+
+
+@dataclass
+class Rounded:
+    weight: float
+
+    def __post_init__(self):
+        self.weight = math.nextafter(self.weight, 1)  # A normalization may change the last digit in each pass.
+
+
 def shop_for(kind, codec=None):
     app, arrived = App(name="shop", **({"codec": codec} if codec else {})), []
 
@@ -113,3 +133,16 @@ async def test_a_value_that_changes_only_once_or_with_the_time_is_sent(value):
         await harness.advance(1)
     task.call(value)
     assert [type(each) for each in arrived] == [type(value)] * 2
+
+
+@pytest.mark.parametrize("value", [Tags(ids=[7, 15]), Tags.model_construct(ids=[7, 15, 7]), Rounded(0.5)])
+async def test_another_order_or_a_rounding_error_is_no_conversion(value):
+    app, sends, task, arrived = shop_for(type(value))
+    async with MessageHarness(app) as harness:
+        for send in sends:
+            await send(value)
+        await harness.advance(1)
+    task.call(value)
+    results = ResultCodec(type(value), Codecs.default())
+    arrived.append(results.decode(results.encode(value, "it"), "it"))
+    assert [type(each) for each in arrived] == [type(value)] * 3
