@@ -129,9 +129,21 @@ def _restored(value: Any, places: Iterable[Place], declared: list[Candidate]) ->
         entries = {key: part(item, inner[str(key)], key) for key, item in value.items()}
         read = _reader_among(names, _KEY_READERS)
         if read is None or (declared and all(each.has_text_keys for each in declared if each.reads_objects)):
-            return kind(entries)
-        return kind({read(key) if key.__class__ is str else key: item for key, item in entries.items()})
+            return _with_entries(value, entries)
+        return _with_entries(value, {read(key) if key.__class__ is str else key: item for key, item in entries.items()})
     return _with_restored_fields(value, inner) if is_record(kind) else value
+
+
+def _with_entries(mapping: Any, entries: Mapping[Any, object]) -> Any:
+    """A copy keeps what the constructor of a subclass would need, such as the factory of a `defaultdict`."""
+    kind: Any = mapping.__class__
+    if not issubclass(mapping.__class__, dict):
+        return kind(entries)
+    copied = copy.copy(mapping)
+    copied.clear()
+    for key, item in entries.items():
+        copied[key] = item
+    return copied
 
 
 def _reader_among(names: Iterable[Step], readers: Readers) -> Callable[[str], object] | None:

@@ -113,12 +113,13 @@ class ResultCodec:
     ) -> EncodedResult | None:
         """Encode a result with the places of its values that became text. `None`: no places bring it back."""
         value = unfit["result"]
-        for places in places_for(value, decoded, self._kind):
-            with suppress(FatalError):  # With its places, the result may be too large. It must be kept anyway.
-                encoded = self._write({**unfit, "places": places}, what, stamp)
-                read = restored(self._read(encoded, what).result, places, self._kind)
-                if all(change.kind == "converted" for change in self._changes(value, read, what)):
-                    return encoded
+        with suppress(Exception):  # A class may raise anything when it is rebuilt, and the work is done by now.
+            for places in places_for(value, decoded, self._kind):
+                with suppress(FatalError):  # With these places, the result may be too large.
+                    encoded = self._write({**unfit, "places": places}, what, stamp)
+                    read = restored(self._read(encoded, what).result, places, self._kind)
+                    if all(change.kind == "converted" for change in self._changes(value, read, what)):
+                        return encoded
         return None
 
     def _read_unfit(self, read: Any, what: str) -> Any:

@@ -2,6 +2,7 @@
 
 import enum
 import json
+from collections import defaultdict
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from decimal import Decimal
@@ -32,6 +33,10 @@ class Line(msgspec.Struct, frozen=True, rename="camel"):
 
 class Invoice(BaseModel, extra="allow", frozen=True):
     details: dict[str, Any] = Field(serialization_alias="Details")
+
+
+class Report(BaseModel):
+    sums: defaultdict[str, list[Any]]
 
 
 class Pair(NamedTuple):
@@ -90,6 +95,7 @@ async def through_step_and_job(value, annotation, codec=None):
         (Order | None, Order({"price": PRICE})),
         (Line, Line(PRICE)),
         (Pair, Pair("a", PRICE)),
+        (Report, Report(sums={"a": [PRICE]})),
         (Invoice, Invoice(details={"price": PRICE, "code": b"abcd"}, fee=PRICE)),
     ],
 )
@@ -143,6 +149,20 @@ def test_a_result_that_cannot_be_restored_is_kept_for_a_better_annotation(value,
     with pytest.raises(UnreadableResultError, match="would arrive as text"):
         read(encoded, dict)
     assert read(encoded, fitting) == value
+
+
+def test_a_result_is_kept_even_if_its_class_raises_while_it_is_restored():
+    @dataclass
+    class Unique:
+        fee: Any
+
+        def __copy__(self):
+            raise RuntimeError("there is only one")
+
+    encoded = stored(Unique(PRICE), Unique)
+    with pytest.raises(UnreadableResultError, match="would arrive as text"):
+        read(encoded, Unique)
+    assert read(encoded, dict[str, Decimal]) == {"fee": PRICE}
 
 
 def test_a_place_of_a_later_version_is_not_read_as_text():
