@@ -2,7 +2,7 @@
 
 import inspect
 import typing
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -15,7 +15,7 @@ import msgspec
 from acemq._util.inspection import is_union, members_of, return_annotation, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import CONVERSION_ADVICE, Change, are_equal, find_changes, warn_of_changes, warn_of_lost_zone
-from acemq.codec.class_parts import is_record
+from acemq.codec.class_parts import is_model, is_record
 from acemq.codec.foreign_classes import writing_paths
 from acemq.codec.loose_places import places_for, restored
 from acemq.core.ack import Ack
@@ -40,7 +40,7 @@ class ResultCodec:
     - `subclass` is the annotation and the name of the class that extends it.
     - `unfit` is an annotation that would change the value, with the reason.
     - `places` brings such a value back. Version 0.8 passes over that field, so `unfit` keeps it from reading text.
-    - `converted` is the change by a class that converts its own output again.
+    - `converted` is the change by a class that converts its own output again, and then the keys of its fields.
     - `stamp` belongs to the result of a step.
     """
 
@@ -75,15 +75,15 @@ class ResultCodec:
         if (named := self._as_subclass(value, decoded, what, stamp)) is not None:
             return named
         unfit: dict[str, object] = {"result": value, "unfit": [repr(self._kind), changes[0].text]}
-        if conversion := _conversion_among(changes):
-            unfit["converted"] = conversion
+        if conversions := [change for change in changes if change.kind == "converted"]:
+            unfit["converted"] = [conversions[0].text, *map(_written_key, conversions)]
         return self._with_places(unfit, decoded, what, stamp) or self._write(unfit, what, stamp)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
         """Return the value of a stored result, or raise `UnreadableResultError`."""
         read = self._read(encoded, what)
         if read.unfit is not None:
-            return self._read_unfit(read, what)
+            return self._read_unfit(encoded, read, what)
         if read.subclass is not None:
             try:
                 return self._read_subclass(encoded, read.result.__class__, read.subclass[1], what)
@@ -122,7 +122,7 @@ class ResultCodec:
                         return encoded
         return None
 
-    def _read_unfit(self, read: Any, what: str) -> Any:
+    def _read_unfit(self, encoded: EncodedResult, read: Any, what: str) -> Any:
         value = read.result
         annotation, change = read.unfit
         if read.places:
@@ -134,10 +134,21 @@ class ResultCodec:
             raise UnreadableResultError(
                 f"{what} changes when it is decoded: {change}; give the function a return annotation that fits"
             )
-        # The correction of such a class leaves the annotation as it is, so only a new trial can show it.
-        if read.converted and _conversion_among(self._changes(value, self._copy_of(value, what), what)):
-            raise UnreadableResultError(f"{what} changes when it is decoded: {read.converted}; {CONVERSION_ADVICE}")
+        if read.converted and not self._is_as_stored(value, encoded, read.converted[1:], what):
+            raise UnreadableResultError(f"{what} changes when it is decoded: {read.converted[0]}; {CONVERSION_ADVICE}")
         return value
+
+    def _is_as_stored(self, value: object, encoded: EncodedResult, keys: Iterable[str], what: str) -> bool:
+        """Whether these fields, encoded again, are what is stored. The annotation does not show a corrected class."""
+        plain = ResultCodec(Any, self._codecs)
+        stored = plain._read(encoded, what).result
+        again = plain._read(self._write({"result": value}, what, None), what).result
+        for key in keys:
+            # Some classes write no keys, such as a `RootModel`. Then the whole result counts.
+            pair = (found, [*_under(key, again)]) if (found := [*_under(key, stored)]) else (stored, again)
+            if not all(change.is_slight for change in find_changes(key, *pair, ResultCodec, Any)):
+                return False
+        return True
 
     def _copy_of(self, value: object, what: str) -> Any:
         return self._read(self._write({"result": value}, what, None), what).result
@@ -196,8 +207,21 @@ class ResultCodec:
         return write_fields(fields, self._codecs, what)
 
 
-def _conversion_among(changes: list[Change]) -> str | None:
-    return next((change.text for change in changes if change.kind == "converted"), None)
+def _written_key(change: Change) -> str:
+    field: Any = change.field
+    kind, name = field
+    alias = getattr(kind.model_fields.get(name), "serialization_alias", None) if is_model(kind) else None
+    return str(alias or name)
+
+
+def _under(key: str, data: Any) -> Iterator[object]:
+    """Yield the values of this key, at any depth of plain data."""
+    if data.__class__ is list:
+        for item in data:
+            yield from _under(key, item)
+    elif data.__class__ is dict:
+        for name, item in data.items():
+            yield from [item] if name == key else _under(key, item)
 
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
@@ -284,6 +308,6 @@ def _followed(annotation: Any) -> Any:
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
 def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
-    fields: list[Any] = [("result", kind), *((name, str, "") for name in ("type", "places", "converted"))]
+    fields: list[Any] = [("result", kind), ("type", str, ""), ("places", str, ""), ("converted", tuple[str, ...], ())]
     fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))

@@ -11,7 +11,7 @@ from uuid import uuid4
 
 import msgspec
 import pytest
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, RootModel, field_validator
 
 from acemq import MemoryJobStore, MsgpackCodec, RetryPolicy, UnreadableResultError
 from acemq.codec import Codecs
@@ -197,3 +197,30 @@ async def test_a_result_that_its_class_converts_again_waits_for_a_corrected_clas
         await jobs.dead.requeue(dead.id, by="amy")
         await harness.advance(1)
     assert (seen, len(calls)) == ([Charge(500, fee)], 1)
+
+
+@pytest.mark.parametrize("is_root", [False, True])
+def test_a_conversion_that_comes_to_rest_is_not_taken_for_a_corrected_class(is_root):
+    divisor = 100
+
+    class Charge(BaseModel):
+        amount: float = Field(serialization_alias="Amount")
+        currency: str = "EUR"
+
+        @field_validator("amount", "currency")
+        @classmethod
+        def convert(cls, value):
+            return value.upper() if isinstance(value, str) else round(value / divisor, 2)
+
+    class Amount(RootModel[float]):
+        @field_validator("root")
+        @classmethod
+        def convert(cls, value):
+            return round(value / divisor, 2)
+
+    value = Amount(1234) if is_root else Charge(amount=1234).model_copy(update={"currency": "usd"})
+    encoded = stored(value, type(value))
+    with pytest.raises(UnreadableResultError, match="its class converts it"):
+        read(encoded, type(value))
+    divisor = 1
+    assert read(encoded, type(value)) == (Amount(12.34) if is_root else Charge(amount=12.34, currency="USD"))
