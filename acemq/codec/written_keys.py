@@ -25,6 +25,8 @@ class _Keys(msgspec.Struct, frozen=True):
     entered: frozenset[str | int]
     """The keys within whose value a field reads, by an `AliasPath`."""
     only_read: frozenset[str | int]
+    only_written: frozenset[str]
+    """Its serialization aliases that it does not read. Unlike the name of a field, they show who wrote an object."""
     moves: Mapping[str, KeyPath]
     """The keys that a field writes and does not read, with the place where it reads."""
     reads_input: bool
@@ -40,19 +42,32 @@ class _Keys(msgspec.Struct, frozen=True):
 
 
 def validated_as(annotation: Any, validator: Any, value: Any, **names: bool) -> Any:
-    """Validate a value by the validator of `annotation`. If it fails with moved keys, it is read as it is."""
+    """Validate a value by the validator of `annotation`.
+
+    If it fails with moved keys, it is read as it is, unless one of those keys shows that its class has written it.
+    """
     try:
         candidates = _one_way_candidates(annotation)
     except TypeError:  # Some types are not hashable, such as `Annotated[int, ["x"]]`.
         candidates = _one_way_candidates.__wrapped__(annotation)
     if not candidates:
         return validated(validator, value, **names)
+    own_keys: set[str] = set()
     try:
-        return validated(validator, _with_read_keys(value, candidates), **names)
+        return validated(validator, _with_read_keys(value, candidates, own_keys), **names)
     except Exception:  # A validator may raise anything.
-        with suppress(Exception):
-            return validated(validator, value, **names)
+        if not own_keys:
+            with suppress(Exception):
+                return validated(validator, value, **names)
         raise
+
+
+def has_lost(given: Any, arrived: Any, name: str) -> bool:
+    """Whether a model has set a field with a one-way alias, and its decoded copy has not read that."""
+    kind: Any = given.__class__
+    if name not in given.model_fields_set or name in arrived.model_fields_set or name not in kind.model_fields:
+        return False
+    return (kind.model_fields[name].serialization_alias or name) in _keys_of(kind).moves
 
 
 @lru_cache(MAX_CACHED_CLASSES)
@@ -75,10 +90,12 @@ def _keys_of(kind: Any) -> _Keys:
     read = frozenset(path[0] for own in paths.values() for path in own if len(path) == 1)
     entered = frozenset(path[0] for own in paths.values() for path in own) - read
     modes = {each.info.mode for each in kind.__pydantic_decorators__.model_validators.values()}
+    computed: Mapping[str, Any] = getattr(kind, "__pydantic_computed_fields__", {})
     return _Keys(
         read=read,
         entered=entered,
-        only_read=(read | entered).difference(written),
+        only_read=(read | entered).difference(written, (field.alias or name for name, field in computed.items())),
+        only_written=frozenset(key for key in written if key not in fields and key not in read | entered),
         # A field that reads the key of another field is derived from that one, and must not overwrite it.
         moves={key: own[0] for key, own in written.items() if key not in staying and own[0][0] not in staying},
         reads_input=bool(modes - {"after"}) or getattr(kind, "__pydantic_custom_init__", False),
@@ -93,11 +110,12 @@ def _read_paths(kind: Any, name: str, field: Any) -> list[KeyPath]:
     return [(name,), *paths] if is_by_name else paths
 
 
-def _with_read_keys(value: Any, candidates: list[Candidate]) -> Any:
+def _with_read_keys(value: Any, candidates: list[Candidate], own_keys: set[str]) -> Any:
+    """Adds the moved keys that a class only writes to `own_keys`."""
     if not candidates:
         return value
     if value.__class__ is list:
-        return [_with_read_keys(item, _at(candidates, index)) for index, item in enumerate(value)]
+        return [_with_read_keys(item, _at(candidates, index), own_keys) for index, item in enumerate(value)]
     if value.__class__ is not dict:
         return value
     if len(candidates) > 1:
@@ -105,18 +123,19 @@ def _with_read_keys(value: Any, candidates: list[Candidate]) -> Any:
         tags = {key: msgspec.json.encode(item) if key in tag_keys else b"" for key, item in value.items()}
         candidates = [each for each in candidates if each.may_read(tags)]
     items: dict[Any, Any] = {
-        key: _with_read_keys(item, _at(candidates, key)) if item.__class__ in (dict, list) else item
+        key: _with_read_keys(item, _at(candidates, key), own_keys) if item.__class__ in (dict, list) else item
         for key, item in value.items()
     }
     for each in candidates:
         if is_pydantic(each.kind) and (keys := _keys_of(each.kind)).has_written(items):
-            items = _moved(items, keys, [other for other in candidates if other is not each])
+            items = _moved(items, keys, [other for other in candidates if other is not each], own_keys)
     return items
 
 
-def _moved(items: dict[Any, Any], keys: _Keys, others: list[Candidate]) -> dict[Any, Any]:
+def _moved(items: dict[Any, Any], keys: _Keys, others: list[Candidate], own_keys: set[str]) -> dict[Any, Any]:
     """A key stays if one of the `others` in the union reads it, because the object may be of that class."""
     moving = [key for key in keys.moves if key in items and not any(_reads(other, key) for other in others)]
+    own_keys.update(keys.only_written.intersection(moving))
     kept = [key for key in moving if keys.reads_input and key not in keys.read | keys.entered]
     moved = {key: item for key, item in items.items() if key not in moving or key in kept}
     for key in moving:

@@ -8,7 +8,7 @@ import attrs
 import pytest
 from pydantic import BaseModel, Field, field_validator
 
-from acemq import App, EncodeError, JobRefusedError, MemoryJobStore, MsgpackCodec, Topology
+from acemq import App, EncodeError, JobRefusedError, MemoryJobStore, MsgpackCodec, Topology, UnreadableResultError
 from acemq.codec import Codecs
 from acemq.jobs import Jobs
 from acemq.jobs.tasks.results import ResultCodec
@@ -85,6 +85,15 @@ class Rounded:
         self.weight = math.nextafter(self.weight, 1)  # A normalization may change the last digit in each pass.
 
 
+class User(BaseModel):
+    role: str = Field("none", validation_alias="role_object")
+
+    @field_validator("role", mode="before")
+    @classmethod
+    def name_of(cls, role):
+        return role["name"]
+
+
 def shop_for(kind, codec=None):
     app, arrived = App(name="shop", **({"codec": codec} if codec else {})), []
 
@@ -146,3 +155,20 @@ async def test_another_order_or_a_rounding_error_is_no_conversion(value):
     results = ResultCodec(type(value), Codecs.default())
     arrived.append(results.decode(results.encode(value, "it"), "it"))
     assert [type(each) for each in arrived] == [type(value)] * 3
+
+
+async def test_a_value_is_refused_if_its_model_cannot_read_a_key_that_it_writes():
+    app, sends, task, arrived = shop_for(User)
+    admin, results = User(role_object={"name": "admin"}), ResultCodec(User, Codecs.default())
+    async with MessageHarness(app) as harness:
+        for send in sends:
+            with pytest.raises(EncodeError, match=r"`User\.role` would arrive as its default"):
+                await send(admin)
+            await send(User())
+        await harness.advance(1)
+    assert arrived == [User()] * 2
+    with pytest.raises(JobRefusedError, match="would arrive as its default"):
+        task.call(admin)
+    encoded = results.encode(admin, "it")
+    with pytest.raises(UnreadableResultError, match="would arrive as its default"):
+        results.decode(encoded, "it")

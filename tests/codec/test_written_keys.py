@@ -7,7 +7,17 @@ from typing import Annotated, Any, Literal
 
 import pydantic
 import pytest
-from pydantic import AliasChoices, AliasGenerator, AliasPath, BaseModel, ConfigDict, Field, RootModel, model_validator
+from pydantic import (
+    AliasChoices,
+    AliasGenerator,
+    AliasPath,
+    BaseModel,
+    ConfigDict,
+    Field,
+    RootModel,
+    computed_field,
+    model_validator,
+)
 from pydantic.alias_generators import to_camel
 
 from acemq import AvroCodec, DecodeError, JsonCodec, MsgpackCodec
@@ -90,7 +100,17 @@ class ByHand(BaseModel):
         return {"cents": data.get("discountCents", 0)}
 
 
+class Computed(BaseModel):
+    cents: int = Field(0, validation_alias="amount")
+    fee: int = Field(0, serialization_alias="feeCents")
+
+    @computed_field
+    def amount(self) -> int:
+        return self.cents
+
+
 ARRIVING = [
+    (Computed, Computed(amount=500, fee=3)),
     (Response, Response(cents=500)),
     (Request, Request(discountCents=500)),
     (Closed, Closed(IN=500)),
@@ -136,6 +156,11 @@ class Either(BaseModel):
 )
 def test_a_foreign_object_may_use_the_name_of_a_field_for_something_else(body, expected):
     assert JsonCodec().decode(json.dumps(body).encode(), type(expected)) == expected
+
+
+def test_a_wrong_field_does_not_put_the_other_aliases_back_to_their_defaults():
+    with pytest.raises(DecodeError, match="Input should be 'card'"):
+        JsonCodec().decode(b'{"Kind": "gift", "amount": 500}', Card)
 
 
 def test_an_error_names_the_wrong_value_and_no_missing_alias():
