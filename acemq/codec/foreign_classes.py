@@ -9,7 +9,6 @@ from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cached_property, lru_cache
-from math import isfinite
 from pathlib import PurePath
 from typing import Any
 
@@ -21,6 +20,7 @@ lazy from pydantic.fields import FieldInfo
 lazy from pydantic_core import ArgsKwargs
 
 from acemq.codec.class_parts import COLLECTIONS, DICTS, MAX_CACHED_CLASSES, is_pydantic, is_row
+from acemq.codec.not_finite import has_not_finite
 from acemq.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
 from acemq.codec.unset_fields import lose_unset, mark_unset, omit_unset
@@ -371,20 +371,11 @@ def check_numbers(payload: Any) -> None:
     try:
         packed = _packer.encode(payload)
     except OverflowError:  # an integer that is too large for MessagePack, but not for JSON
-        found = _has_not_finite(msgspec.to_builtins(payload, enc_hook=encode_foreign))
+        found = has_not_finite(msgspec.to_builtins(payload, enc_hook=encode_foreign))
     else:
-        found = _NOT_FINITE.search(packed) is not None and _has_not_finite(msgspec.msgpack.decode(packed, strict=False))
+        found = _NOT_FINITE.search(packed) is not None and has_not_finite(msgspec.msgpack.decode(packed, strict=False))
     if found:
         raise ValueError("JSON has neither NaN nor infinity; send None, or use MsgpackCodec")
-
-
-def _has_not_finite(decoded: Any) -> bool:
-    level = [decoded]
-    while level:
-        if not all(map(isfinite, [each for each in level if type(each) is float])):
-            return True
-        level = gc.get_referents(*[each for each in level if type(each) in _CONTAINERS])
-    return False
 
 
 def _unmasked(value: Any) -> Any:

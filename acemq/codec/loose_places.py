@@ -29,6 +29,7 @@ type Readers = Mapping[str, tuple[type, Callable[[str], object]]]
 _VALUE_READERS: Readers = {
     "Decimal": (Decimal, partial(msgspec.convert, type=Decimal)),
     "bytes": (bytes, partial(msgspec.convert, type=bytes)),
+    "float": (float, float),
     "utf-8": (bytes, str.encode),  # pydantic writes bytes in this way.
 }
 _KEY_READERS: Readers = {
@@ -57,6 +58,13 @@ def restored(decoded: object, places: str, annotation: Any) -> Any:
     return _restored(decoded, msgspec.json.decode(places, type=list[Place]), candidates_of(annotation))
 
 
+def are_alike(given: object, read: object) -> bool:
+    """NaN equals nothing, but its faithful copy has the same `repr`."""
+    with suppress(Exception):  # The `repr` of a program's class may raise anything.
+        return are_equal(given, read) or repr(given) == repr(read)
+    return False
+
+
 # Recording
 
 
@@ -65,9 +73,9 @@ def _places(given: Any, decoded: Any, way: Place, *, is_shared: bool) -> Iterato
         yield from ((*way, name) for name in _readers_for([given], [decoded], _VALUE_READERS))
     elif _has_items(given) and _has_items(decoded):
         # A tuple is usually a row, whose items differ in their types.
-        are_alike = is_shared and not issubclass(given.__class__, tuple)
+        is_one_place = is_shared and not issubclass(given.__class__, tuple)
         for index, pair in enumerate(zip(given, decoded, strict=False)):
-            yield from _places(*pair, (*way, None if are_alike else index), is_shared=is_shared)
+            yield from _places(*pair, (*way, None if is_one_place else index), is_shared=is_shared)
     elif _has_fields(given) and _has_fields(decoded):
         sent, arrived = field_values(given), field_values(decoded)
         yield from ((*way, name) for name in _readers_for([*sent], [*arrived], _KEY_READERS))
@@ -82,7 +90,7 @@ def _readers_for(values: Sequence[Any], texts: Sequence[Any], readers: Readers) 
     if values and all(each.__class__ is str for each in texts):
         for name, (kind, read) in readers.items():
             with suppress(ValueError):
-                if all(each.__class__ is kind for each in values) and are_equal(values, [*map(read, texts)]):
+                if all(each.__class__ is kind for each in values) and are_alike(values, [*map(read, texts)]):
                     return [name]
     return []
 
@@ -151,13 +159,18 @@ def _reader_among(names: Iterable[Step], readers: Readers) -> Callable[[str], ob
 
 
 def _with_restored_fields(record: Any, places: Mapping[Step, list[Place]]) -> Any:
+    kind: Any = record.__class__
+    fields = {name: item for name, item in field_values(record).items() if name in places}
+    return with_fields(
+        record, {name: _restored(item, places[name], candidates_in(kind, name)) for name, item in fields.items()}
+    )
+
+
+def with_fields(record: Any, fields: Mapping[str, Any]) -> Any:
     """The constructor would run the validators again, so the fields are set in a copy."""
     kind: Any = record.__class__
     copied = copy.copy(record)
-    for name, item in field_values(record).items():
-        if name not in places:
-            continue
-        new = _restored(item, places[name], _candidates_in(kind, name))
+    for name, new in fields.items():
         if issubclass(kind, msgspec.Struct):
             msgspec.structs.force_setattr(
                 copied, kind.__struct_fields__[kind.__struct_encode_fields__.index(name)], new
@@ -171,5 +184,5 @@ def _with_restored_fields(record: Any, places: Mapping[Step, list[Place]]) -> An
 
 
 @lru_cache(MAX_CACHED_CLASSES)
-def _candidates_in(kind: Any, name: str) -> list[Candidate]:
+def candidates_in(kind: Any, name: str) -> list[Candidate]:
     return [each for member in declared_in(kind).get(name, ()) for each in candidates_of(member)]

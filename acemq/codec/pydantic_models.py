@@ -17,6 +17,7 @@ from acemq.codec.class_parts import (
     is_row,
     parts_of,
 )
+from acemq.codec.not_finite import has_not_finite, with_not_finite
 
 _MAX_REFUSED = 10
 """Largest number of refused fields in an error. A list may have thousands."""
@@ -34,6 +35,8 @@ class Layout(msgspec.Struct, frozen=True):
     has_rows: bool
     has_json: bool
     """Whether it contains a field of the type `Json[…]`."""
+    is_loose: bool
+    """Whether pydantic may write a part of it by the class of the value, as in a field of the type `Any`."""
 
 
 @lru_cache(MAX_CACHED_CLASSES)
@@ -56,7 +59,15 @@ def layout_of(kind: Any) -> Layout | None:
         is_row=is_model(kind) and is_row(kind),
         has_rows=contains_rows(kind),
         has_json=any(node.get("type").__class__ is str and node["type"] == "json" for node in schema_nodes(kind)),
+        is_loose=_is_loose(kind),
     )
+
+
+def _is_loose(kind: Any) -> bool:
+    """A model has no schema as long as its annotations are unresolved."""
+    nodes = [*schema_nodes(kind)]
+    texts = {(key, each) for node in nodes for key, each in node.items() if key.__class__ is each.__class__ is str}
+    return not nodes or not texts.isdisjoint({("type", "any"), ("extra_fields_behavior", "allow")})
 
 
 def _may_need_care(part: Any) -> bool:
@@ -98,8 +109,19 @@ def dump_model(model: Any, mode: str = "json") -> Any:
         _visit_rows(model, _check_loaded)
     dumped = model.model_dump(mode=mode, by_alias=True)
     if layout.has_json:  # only `round_trip` writes such a field as text again, but it omits computed fields
-        return _overlaid(dumped, model.model_dump(mode=mode, by_alias=True, round_trip=True))
+        dumped = _overlaid(dumped, model.model_dump(mode=mode, by_alias=True, round_trip=True))
+    if layout.is_loose and mode == "json" and msgspec.json.encode(dumped).find(b"null") >= 0:
+        return _with_loose_numbers(model, dumped)
     return dumped
+
+
+def _with_loose_numbers(model: Any, dumped: Any) -> Any:
+    """In a loose place, pydantic turns NaN and infinity into `None`. The codec must send or refuse them."""
+    try:
+        held = model.model_dump(by_alias=True, warnings=False)
+    except TypeError, ValueError:  # Some models have only a JSON form, as a set cannot hold the dicts of its models.
+        return dumped
+    return with_not_finite(dumped, held) if has_not_finite(held) else dumped
 
 
 def _overlaid(under: Any, over: Any) -> Any:

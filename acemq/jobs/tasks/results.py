@@ -14,10 +14,12 @@ import msgspec
 
 from acemq._util.inspection import is_union, members_of, return_annotation, without_alias, without_misread_aliases
 from acemq.codec import Codecs, Reader
-from acemq.codec.changes import CONVERSION_ADVICE, Change, are_equal, find_changes, warn_of_changes, warn_of_lost_zone
+from acemq.codec.changes import CONVERSION_ADVICE, Change, find_changes, warn_of_changes, warn_of_lost_zone
 from acemq.codec.class_parts import is_model, is_record
+from acemq.codec.defaults import candidates_of
 from acemq.codec.foreign_classes import writing_paths
-from acemq.codec.loose_places import places_for, restored
+from acemq.codec.loose_places import are_alike, places_for, restored
+from acemq.codec.loose_texts import with_texts
 from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp
@@ -187,7 +189,7 @@ class ResultCodec:
     def _changes(self, value: object, decoded: object, what: str) -> list[Change]:
         """Return the changes that make a result unfit. Smaller ones are only warned of."""
         if self._kind is Any:
-            if are_equal(value, decoded):
+            if are_alike(value, decoded):
                 return []
             return [Change("unreadable", f"it is a {type(value).__name__}, and no type is given", None)]
         warn_of_lost_zone(what, value, decoded, (type(value), "result"))  # Many steps return the same class.
@@ -199,8 +201,21 @@ class ResultCodec:
             warn_of_changes(what, changes)
         return severe
 
-    @writing_paths()
     def _write(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
+        """A refusal would come after the work is done, so a loose place gets text for what the codec refuses."""
+        try:
+            return self._write_stamped(fields, what, stamp)
+        except FatalError as error:
+            value = fields["result"]
+            if isinstance(error.__cause__, EncodeError):
+                with suppress(Exception):  # The value may contain itself, or a class that cannot be copied.
+                    value = with_texts(value, candidates_of(self._kind))
+            if value is fields["result"]:
+                raise
+        return self._write_stamped({**fields, "result": value}, what, stamp)
+
+    @writing_paths()
+    def _write_stamped(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
         if stamp is not None and _passes_over_stamps(self._codecs):
             with suppress(FatalError):  # A result of nearly the largest size goes without its stamp.
                 return write_fields({**fields, "stamp": msgspec.json.encode(stamp).decode()}, self._codecs, what)

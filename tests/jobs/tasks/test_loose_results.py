@@ -6,6 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from math import inf, nan
 from typing import Any, NamedTuple, TypedDict
 from uuid import uuid4
 
@@ -97,6 +98,9 @@ async def through_step_and_job(value, annotation, codec=None):
         (Pair, Pair("a", PRICE)),
         (Report, Report(sums={"a": [PRICE]})),
         (Invoice, Invoice(details={"price": PRICE, "code": b"abcd"}, fee=PRICE)),
+        (Invoice, Invoice(details={"score": nan, "limits": [-inf, 1.5, None, "nan"]}, most=inf)),
+        (list[dict[str, Any]], [{"score": nan}, {"score": "1.5"}, {"score": PRICE}]),
+        (Any, {"score": nan}),
     ],
 )
 async def test_numbers_bytes_and_keys_come_back_with_their_types(annotation, value, codec):
