@@ -1,5 +1,6 @@
 """Turns what a codec refuses in a loose place of a result into text, which `loose_places` brings back."""
 
+from base64 import b64encode
 from typing import Any
 
 from acemq.codec.changes import field_values
@@ -11,9 +12,10 @@ from acemq.codec.pydantic_models import schema_nodes
 
 
 def with_texts(value: Any, declared: list[Candidate]) -> Any:
-    """Return a copy with text for NaN and infinity, or the value itself if it has none in a loose place.
+    """Return a copy with text for NaN, infinity and bytes that are not UTF-8, which pydantic cannot write.
 
-    Other places stay as they are, because their annotations could read the text as another value.
+    Only loose places change, because other annotations could read the text as another value. If nothing changes, the
+    value itself is returned.
     """
     kind: Any = value.__class__
     if issubclass(kind, list | tuple):
@@ -49,4 +51,6 @@ def _changed(items: dict[Any, Any], declared: list[Candidate]) -> dict[Any, Any]
 
 
 def _text_for(value: Any) -> object:
+    if value.__class__ is bytes and value.decode(errors="ignore").encode() != value:
+        return b64encode(value).decode()
     return str(float(value)) if is_not_finite(value) else value

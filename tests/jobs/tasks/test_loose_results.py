@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from pydantic import BaseModel, Field, RootModel, field_validator
 
-from acemq import MemoryJobStore, MsgpackCodec, RetryPolicy, UnreadableResultError
+from acemq import FatalError, MemoryJobStore, MsgpackCodec, RetryPolicy, UnreadableResultError
 from acemq.codec import Codecs
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.tasks.results import ResultCodec
@@ -101,6 +101,8 @@ async def through_step_and_job(value, annotation, codec=None):
         (Invoice, Invoice(details={"score": nan, "limits": [-inf, 1.5, None, "nan"]}, most=inf)),
         (list[dict[str, Any]], [{"score": nan}, {"score": "1.5"}, {"score": PRICE}]),
         (Any, {"score": nan}),
+        (Invoice, Invoice(details={"signature": b"\xff", "parts": [b"abcd", b"\xfe", "/w=="]}, seal=b"\x80")),
+        (list[Invoice], [Invoice(details={"code": b"abcd"}), Invoice(details={"code": b"\xff"})]),
     ],
 )
 async def test_numbers_bytes_and_keys_come_back_with_their_types(annotation, value, codec):
@@ -167,6 +169,18 @@ def test_a_result_is_kept_even_if_its_class_raises_while_it_is_restored():
     with pytest.raises(UnreadableResultError, match="would arrive as text"):
         read(encoded, Unique)
     assert read(encoded, dict[str, Decimal]) == {"fee": PRICE}
+
+
+def test_a_field_of_bytes_gets_no_text_that_it_would_read_as_other_bytes():
+    class Scan(BaseModel):
+        image: bytes
+
+    class Scans(BaseModel, extra="allow"):
+        __pydantic_extra__: dict[str, bytes]
+
+    for value in (Scan(image=b"\xff"), Scans(first=b"\xff")):
+        with pytest.raises(FatalError, match="cannot be encoded"):
+            stored(value, type(value))
 
 
 def test_a_place_of_a_later_version_is_not_read_as_text():
