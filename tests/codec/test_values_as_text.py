@@ -124,6 +124,21 @@ async def test_a_json_form_and_a_place_for_text_pass(kind, value):
     await send_as_field(kind, value)
 
 
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [
+        (Invoice, Invoice(details={"codes": {1: "a", "1": "b"}})),
+        (dict, {"1": "b", 1: "a"}),
+        (dict[str, str], {ID: "a", str(ID): "b"}),
+    ],
+)
+async def test_keys_that_would_become_one_text_are_refused(kind, value):
+    with pytest.raises(JobRefusedError, match="would arrive as the same text"):
+        await task_of(kind).enqueue(value)
+    with pytest.raises(EncodeError, match="would arrive as the same text"):
+        await send_as_field(kind, value)
+
+
 async def test_a_path_in_a_message_is_refused_whoever_receives_it():
     with pytest.raises(EncodeError, match="Path is not supported"):
         await send_as_field(dict, {"file": Path("a")})
