@@ -5,7 +5,9 @@ Python's own errors, the place where they were raised decides.
 """
 
 import re
+import struct
 import sys
+import zlib
 from contextlib import suppress
 from typing import Any
 lazy from dis import opname
@@ -39,7 +41,10 @@ _UNKNOWN_IN_GRPC = frozenset({"CANCELLED", "UNKNOWN", "DEADLINE_EXCEEDED", "INTE
 _BAD_DATA_AND_BUGS = (
     *(ValueError, LookupError, TypeError, AttributeError, NameError),
     *(ArithmeticError, SyntaxError, StopIteration, RuntimeError, EOFError),
+    *(ImportError, struct.error, zlib.error),
 )
+_UNREADABLE_ANSWERS = frozenset({"JSONDecodeError", "BadGzipFile", "BadZipFile", "ExpatError"})
+"""These count wherever they are raised, because clients such as requests raise them again."""
 
 
 def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
@@ -61,7 +66,7 @@ def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
 
 def _is_crash(error: BaseException) -> bool:
     """The last frame tells who has raised. Causes do not count, as a step may turn a `KeyError` into a refusal."""
-    if "JSONDecodeError" in _class_names(error):  # Clients such as requests raise it again.
+    if _UNREADABLE_ANSWERS.intersection(_class_names(error)):
         return True
     if not isinstance(error, _BAD_DATA_AND_BUGS) or (last := error.__traceback__) is None:
         return False

@@ -1,7 +1,10 @@
 """A step refuses with `raise`. If Python raises, it has crashed, and its outcome is unknown."""
 
 import enum
+import gzip
+import importlib
 import json
+import zlib
 from datetime import date
 from decimal import Decimal
 from unittest.mock import Mock
@@ -68,6 +71,9 @@ def read_page():
 CRASHES = {
     "no JSON": lambda: json.loads("<html>"),
     "no JSON, by requests": read_page,
+    "no gzip": lambda: gzip.decompress(b"<html>"),
+    "no zlib": lambda: zlib.decompress(b"<html>"),
+    "a late import": lambda: importlib.import_module("no_such_client"),
     "a missing key": look_up,
     "a model": lambda: Charge(id=17),
     "a new value of an enum": lambda: Status("pending"),
