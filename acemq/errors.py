@@ -2,7 +2,7 @@
 
 AcemqError
 ├── ConfigurationError (ValueError)     a bad argument; nothing was done
-│   ├── MissingExtraError (ImportError) a driver is not installed            .extra
+│   ├── MissingExtraError (ImportError)  a driver is not installed           .extra
 │   ├── CapabilityError                 this transport cannot do that        .transport .capability .option
 │   ├── SecurityError                   credentials or TLS cannot be used    .setting
 │   ├── TopologyError                   objects that cannot be declared      .problems

@@ -112,7 +112,8 @@ async def pipeline(given: Values) -> Values:
     if given["do"] == "idempotency_key":
         # The key of this case is the one that section 13 calls that of an earlier version.
         course, message = Course(given["pipeline"], tuple(given["steps"])), Message(None, arrived({}))
-        return {"key": course.claim_key(message, given["at"], given["id"]).legacy}
+        _, legacy = course.claim_key(message, given["at"], given["id"])
+        return {"key": legacy}
     async with bench() as at:
         described: p.Pipeline[str, Any] = at.mq.pipeline(given["pipeline"], str)
 
