@@ -113,7 +113,7 @@ async def pipeline(given: Values) -> Values:
         # The key of this case is the one that section 13 calls that of an earlier version.
         course, message = Course(given["pipeline"], tuple(given["steps"])), Message(None, arrived({}))
         _, legacy = course.claim_key(message, given["at"], given["id"])
-        return {"key": legacy}
+        return {"key": legacy.key}
     async with bench() as at:
         described: p.Pipeline[str, Any] = at.mq.pipeline(given["pipeline"], str)
 
