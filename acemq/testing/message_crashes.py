@@ -205,7 +205,7 @@ class _Run:
 
     async def run(self) -> _Run:
         given = Batch(self.messages) if self._is_batch else self.messages[0]
-        was_current = IN_BATCH.get() or [CURRENT.get()]
+        was_current: Iterable[object] = IN_BATCH.get() or (CURRENT.get(),)
         current = IN_BATCH.set(given) if isinstance(given, Batch) else CURRENT.set(given)
         try:
             with current, _CURRENT_RUN.set(self), DIRECT_CALL_WATCHER.set(DirectCalls(self._before_direct_call)):

@@ -147,8 +147,8 @@ class ResultCodec:
         again = plain._read(self._write({"result": value}, what, None), what).result
         for key in keys:
             # Some classes write no keys, such as a `RootModel`. Then the whole result counts.
-            pair = (found, [*_under(key, again)]) if (found := [*_under(key, stored)]) else (stored, again)
-            if not all(change.is_slight for change in find_changes(key, *pair, ResultCodec, Any)):
+            old, new = (found, [*_under(key, again)]) if (found := [*_under(key, stored)]) else (stored, again)
+            if not all(change.is_slight for change in find_changes(key, old, new, ResultCodec, Any)):
                 return False
         return True
 
