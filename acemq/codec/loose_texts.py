@@ -19,10 +19,7 @@ def with_texts(value: Any, declared: list[Candidate]) -> Any:
     """
     kind: Any = value.__class__
     if issubclass(kind, list | tuple):
-        items = _changed(dict(enumerate(value)), declared)
-        if not items:
-            return value
-        return getattr(kind, "_make", kind)([items.get(index, item) for index, item in enumerate(value)])
+        return _with_changed_items(value, declared)
     if issubclass(kind, DICTS):
         entries = _changed(field_values(value), declared)
         return {**field_values(value), **entries} if entries else value
@@ -34,6 +31,14 @@ def with_texts(value: Any, declared: list[Candidate]) -> Any:
         }
         return with_fields(value, fields) if fields else value
     return _text_for(value) if declared and all(each.kind in (Any, object) for each in declared) else value
+
+
+def _with_changed_items(sequence: Any, declared: list[Candidate]) -> Any:
+    items = _changed(dict(enumerate(sequence)), declared)
+    if not items:
+        return sequence
+    make = getattr(sequence, "_make", sequence.__class__)  # A named tuple has the first.
+    return make([items.get(index, item) for index, item in enumerate(sequence)])
 
 
 def _declared_for(kind: Any, name: str) -> list[Candidate]:

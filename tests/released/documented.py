@@ -11,6 +11,7 @@ Members and keywords are matched by their spelling, so `.close()` on one page pr
 With `--check`, it prints those lines of its input that this build lacks. That checks names, and not behaviour.
 """
 
+import annotationlib
 import ast
 import enum
 import inspect
@@ -67,24 +68,29 @@ def is_own_class(thing):
     return issubclass(type(thing), type) and thing.__module__.startswith("acemq")
 
 
+def annotated_names(kind):
+    """Some annotations name a class that only type checkers import."""
+    return list(annotationlib.get_annotations(kind, format=annotationlib.Format.FORWARDREF))
+
+
 def keywords_of(function):
     if hasattr(function, "__struct_fields__"):  # The signature of msgspec needs each annotation to resolve.
         return set(function.__struct_fields__)
     try:
-        parameters = inspect.signature(function).parameters
+        parameters = inspect.signature(function, annotation_format=annotationlib.Format.STRING).parameters
     except TypeError, ValueError:
         return set()
     hints = " ".join(str(each.annotation) for each in parameters.values())
     unpacked = re.findall(r"Unpack\[(?:[\w.]+\.)?(\w+)", hints)
     options = [each for each in classes_of_package() if typing.is_typeddict(each) and each.__name__ in unpacked]
     named = [each.name for each in parameters.values() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)]
-    return {*named, *(name for each in options for name in each.__annotations__)} - {"self", "cls"}
+    return {*named, *(name for each in options for name in annotated_names(each))} - {"self", "cls"}
 
 
 def members_of(kind):
     if issubclass(kind, enum.Enum):
         return set(kind.__members__)
-    names = {*dir(kind), *(name for base in kind.__mro__ for name in inspect.get_annotations(base))}
+    names = {*dir(kind), *(name for base in kind.__mro__ for name in annotated_names(base))}
     return {name for name in names if not name.startswith("_")}
 
 
