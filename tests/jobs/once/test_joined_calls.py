@@ -41,9 +41,12 @@ async def deliver(shop, function):
     app = shop.app if iscoroutinefunction(function) else App(database=shop.plain_engine)
     handler = adapt_handler(app.once()(function), str)
     async with asyncio.timeout(LIMIT.total_seconds()):
-        return await (
+        answer = await (
             handler(message("a")) if iscoroutinefunction(function) else asyncio.to_thread(handler, message("a"))
         )
+    # A harness applies the commit of a thread in the loop, and to_thread does not yield if its call has ended already.
+    await asyncio.sleep(0)
+    return answer
 
 
 async def state_of(shop, job):
