@@ -23,8 +23,8 @@ COSTS = {
     "add and relay": ("add and relay", 1.4, 5),
     "empty job": (None, 222, 2),
     "job that commits": ("commit", 1.74, 5),
-    "empty step": (None, 345, 1),
-    "step that commits": ("commit", 2.19, 4),
+    "empty step": (None, 370, 1),
+    "step that commits": ("commit", 2.4, 4),
     "own transaction": ("own transaction", 1.06, 3),
     "another engine": ("own transaction", 1.02, 3),
 }

@@ -50,7 +50,6 @@ class ResultCodec:
         """Raises `HandlerTypeError` if nothing can be decoded into `kind`."""
         self._codecs = codecs
         self._kind = Any if kind is object else kind
-        kind = without_misread_aliases(kind)
         try:
             hash(kind)
         except TypeError:  # `Annotated` may hold anything
@@ -323,6 +322,7 @@ def _followed(annotation: Any) -> Any:
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
 def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
-    fields: list[Any] = [("result", kind), ("type", str, ""), ("places", str, ""), ("converted", tuple[str, ...], ())]
+    fields: list[Any] = [("result", without_misread_aliases(kind))]
+    fields += [("type", str, ""), ("places", str, ""), ("converted", tuple[str, ...], ())]
     fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))
