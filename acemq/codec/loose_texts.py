@@ -34,11 +34,12 @@ def with_texts(value: Any, declared: list[Candidate]) -> Any:
 
 
 def _with_changed_items(sequence: Any, declared: list[Candidate]) -> Any:
-    items = _changed(dict(enumerate(sequence)), declared)
+    given: list[Any] = [*sequence]
+    items = _changed(dict(enumerate(given)), declared)
     if not items:
         return sequence
     make = getattr(sequence, "_make", sequence.__class__)  # A named tuple has the first.
-    return make([items.get(index, item) for index, item in enumerate(sequence)])
+    return make([items.get(index, item) for index, item in enumerate(given)])
 
 
 def _declared_for(kind: Any, name: str) -> list[Candidate]:
