@@ -1,6 +1,6 @@
 """The memory store that replaces a job store of the program in a harness."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from typing import NamedTuple
@@ -16,6 +16,7 @@ from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
 from acemq.jobs.stores.port import JoiningJobStore
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
@@ -42,6 +43,10 @@ lazy from acemq._drivers.sql.joining import AsyncTransaction, CallerTransactions
 _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, store=DbJobStore(engine, clock=h.clock))"
 
 
+class _Batch(NamedTuple):
+    jobs: Sequence[NewJob]
+
+
 class _Step(NamedTuple):
     job: FencedId
     name: str
@@ -54,7 +59,7 @@ class _Cancel(NamedTuple):
     note: str
 
 
-type _Write = NewJob | Signal | Succeed | _Step | _Cancel
+type _Write = _Batch | Signal | Succeed | _Step | _Cancel
 
 
 class StandInStore(HarnessStore):
@@ -112,32 +117,41 @@ class StandInStore(HarnessStore):
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         writes = _staged_in(connection, committer)
-        inserted = list[Inserted]()
-        for job in jobs:
-            holder = self._holder_of(job, list(writes.values()))
-            inserted.append(Inserted(holder or job.id, was_new=holder is None))
-            # A duplicate is written too, as it may replace the job that holds its key.
-            writes[partial(self._committed, job)] = job
+        earlier = list(writes.values())
+        staged = {job.id: job for job in _jobs_of(earlier)}
+        for job_id in stored_dependencies(jobs):
+            if job_id not in staged and self._data.find(job_id) is None:
+                raise unknown_dependency(job_id)
+        cancelled = (each.job_id for each in earlier if isinstance(each, _Cancel))
+        freed = {job_id for job_id in cancelled if self._is_freed(job_id, earlier)}
+        keys = dict[tuple[str, str], str]()
+        for job in staged.values():
+            if job.dedupe is not None and job.id not in freed:
+                keys.setdefault((job.task, job.dedupe.key), job.id)
+        inserted = [self._answer_to(job, keys, freed) for job in jobs]
+        # A duplicate is written too, as it may replace the job that holds its key.
+        batch = _Batch(jobs)
+        writes[partial(self._committed, batch)] = batch
         return inserted
 
-    def _holder_of(self, job: NewJob, writes: Sequence[object]) -> str | None:
+    def _answer_to(self, job: NewJob, keys: dict[tuple[str, str], str], freed: set[str]) -> Inserted:
+        """`keys` has the dedupe keys of this transaction, and gets that of the job."""
         if job.dedupe is None:
-            return None
-        staged = (each for each in reversed(writes) if isinstance(each, NewJob) and not self._is_freed(each.id, writes))
-        keys = {(each.task, each.dedupe.key): each.id for each in staged if each.dedupe is not None}
+            return Inserted(job.id)
         holder = self._data.twin_of(job, {}, self._data.now())
-        if holder is not None and not self._is_freed(holder, writes):
-            return holder
-        return next(filter(None, (keys.get((task, job.dedupe.key)) for task in (job.task, *job.aliases))), None)
+        if holder is None or holder in freed:
+            holder = next(filter(None, (keys.get((task, job.dedupe.key)) for task in (job.task, *job.aliases))), None)
+        keys.setdefault((job.task, job.dedupe.key), job.id)
+        return Inserted(holder or job.id, was_new=holder is None)
 
     def _is_freed(self, job_id: str, writes: Sequence[object]) -> bool:
-        """Whether a cancel in this transaction frees the dedupe key of the job."""
+        """Whether its cancel in this transaction frees the dedupe key of the job."""
         job = self._unfinished(job_id, writes)
         is_until_end = job is not None and job.dedupe is not None and isinstance(job.dedupe.until, Until)
-        return is_until_end and _has_cancel(job_id, writes) and self._ends_at_cancel(job_id)
+        return is_until_end and self._ends_at_cancel(job_id)
 
     def _unfinished(self, job_id: str, writes: Sequence[object]) -> JobRow | NewJob | None:
-        staged = (each for each in writes if isinstance(each, NewJob) and each.id == job_id)
+        staged = (each for each in _jobs_of(writes) if each.id == job_id)
         return self._data.active.rows.get(job_id) or next(staged, None)
 
     def _ends_at_cancel(self, job_id: str) -> bool:
@@ -161,7 +175,7 @@ class StandInStore(HarnessStore):
         row = self._data.find(signal.job_id)
         state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
         for earlier in writes.values():
-            if isinstance(earlier, NewJob) and earlier.id == signal.job_id:
+            if isinstance(earlier, _Batch) and any(job.id == signal.job_id for job in earlier.jobs):
                 state = JobState.PENDING
             elif isinstance(earlier, Signal) and earlier.job_id == signal.job_id:
                 with suppress(NotWaitingError, JobRefusedError):
@@ -187,8 +201,8 @@ class StandInStore(HarnessStore):
             stay.loop.call_soon_threadsafe(self._write, write)
 
     def _write(self, write: _Write) -> None:
-        if isinstance(write, NewJob):
-            self._insert((write,))
+        if isinstance(write, _Batch):
+            self._insert(write.jobs)
         elif isinstance(write, Signal):
             with suppress(NotWaitingError, JobRefusedError):  # the job has moved on, and the commit has happened
                 self._signal(write)
@@ -198,6 +212,10 @@ class StandInStore(HarnessStore):
             run_at_once(cancel_now(self, *write))
         else:
             self._settle(write, self._data.now())
+
+
+def _jobs_of(writes: Iterable[object]) -> Iterator[NewJob]:
+    return (job for each in writes if isinstance(each, _Batch) for job in each.jobs)
 
 
 def _has_cancel(job_id: str, writes: Sequence[object]) -> bool:

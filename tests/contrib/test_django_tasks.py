@@ -30,7 +30,8 @@ def test_a_job_exists_exactly_when_its_row_does_and_a_worker_runs_it(database, r
     assert labels(url) == sorted(KEPT)
 
     manage(url, "acemq_worker", "--until-idle", "--concurrency", "3")
-    ran = [f"{label}: {kind}" for label in KEPT for kind in ("plain", "locked", "own at attempt 1")]
+    kinds = ("plain", "locked", *(f"{each} at attempt 1" for each in ("own", "first", "second")))
+    ran = [f"{label}: {kind}" for label in KEPT for kind in kinds]
     assert labels(url) == sorted([*KEPT, *ran, "atomic", "after atomic"])
     assert execute(url, "SELECT name FROM acemq_job_schedules") == ["new-year"]
 

@@ -364,6 +364,27 @@ async def task_enqueues_after_its_commit(w: World):
 
 
 @service
+async def task_enqueues_a_batch_after_its_commit(w: World):
+    @w.jobs.task("receipt")
+    async def receipt(copy: int) -> None: ...
+
+    @w.jobs.task("renew")
+    async def renew() -> None:
+        calls = [receipt.call(1), receipt.call(2)]
+        async with w.sessions.begin() as session:
+            if await has(session, "renewed"):
+                return
+            await add(session, "renewed")
+            if not w.wrong:
+                await w.jobs.enqueue_many_in(session, calls)
+        if w.wrong:
+            await w.jobs.enqueue_many(calls)
+
+    async with w.after_job(renew) as h:
+        assert len(h.enqueued(receipt)) == 2
+
+
+@service
 async def workflow_draws_an_id_outside_of_a_step(w: World):
     async def new_id() -> str:
         return uuid.uuid4().hex

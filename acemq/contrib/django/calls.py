@@ -1,6 +1,6 @@
 """The calls of a view. Each uses Django's connection, so within `transaction.atomic()` it commits with the data."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import TypedDict, Unpack, cast, overload
 from uuid import UUID
 
@@ -11,8 +11,10 @@ from acemq.contrib.django.declaring import checked_task, default_zone
 from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task, project_with
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, JobRefusedError, UnknownScheduleError
-from acemq.jobs import CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
+from acemq.jobs import Call, CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
+from acemq.jobs.jobs import tasks_of
 from acemq.jobs.limits import check_id
+from acemq.jobs.tasks.enqueueing import checked_calls
 
 _PROGRAM = "code"
 """The actor in the audit, unless the caller names a person."""
@@ -45,6 +47,20 @@ def enqueue[**P](task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.
             "For a task of django.tasks, call task.enqueue(…), which also joins the transaction"
         )
     return project_of_task(task).enqueue(task, *args, **kwargs)
+
+
+def enqueue_many(calls: Iterable[Call], *, backend: str = DEFAULT_BACKEND) -> list[JobHandle]:
+    """Store calls of tasks of `get_jobs()`, all or none, as `Jobs.enqueue_many` does, on Django's connection.
+
+    Within `transaction.atomic()`, the jobs exist once that commits. Otherwise they are committed on return.
+    """
+    project = project_of(backend)
+    given = checked_calls(calls)
+    if foreign := {call.task for call in given} - tasks_of(project.jobs).keys():
+        raise ConfigurationError(
+            f"task {min(foreign)!r} belongs to other Jobs; declare it with @get_jobs().task(…), or name its backend="
+        )
+    return project.enqueue_many(given)
 
 
 def cancel(job: object, *, by: str = _PROGRAM, note: str = "", backend: str = DEFAULT_BACKEND) -> CancelResult:

@@ -15,7 +15,7 @@ from acemq.contrib.django.children import set_up_in_children
 from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
-from acemq.jobs import BlockingJobs, ConfiguredTask, JobHandle, Jobs
+from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.jobs import JobsOptions, runtime_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
@@ -104,6 +104,19 @@ class Project:
         """Whether the jobs are on Django's connection. A `JobsHarness` gives them a store of its own."""
         return self.jobs.store is cast("JobStore", self.store) and self.store.is_in_database
 
+    @property
+    def _enqueues_on_django(self) -> bool:
+        """A step enqueues its jobs once, unless they belong to a transaction that it would repeat."""
+        return self._uses_django and (IDS_OF_STEP.get() is None or self.store.database.is_in_transaction)
+
+    def enqueue_many(self, calls: Sequence[Call]) -> list[JobHandle]:
+        if self._enqueues_on_django:
+            handles = self.jobs.enqueue_many_in_sync(cast("Any", self.store.database), calls)
+        else:
+            handles = self._blocking.enqueue_many(calls)
+        self.wrote()
+        return handles
+
     def enqueue(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
         job = self.insert(task, *args, **kwargs)
         self.wrote()
@@ -111,8 +124,7 @@ class Project:
 
     def insert(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
         """Store a job. The caller then calls `wrote`."""
-        # A step enqueues its jobs once, unless they belong to a transaction that it would repeat.
-        if self._uses_django and (IDS_OF_STEP.get() is None or self.store.database.is_in_transaction):
+        if self._enqueues_on_django:
             return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
         return self._blocking.enqueue(task, *args, **kwargs)
 

@@ -234,12 +234,7 @@ class Enqueuer:
 
     async def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store the calls in one transaction, all or none."""
-        given = check_batch(calls)
-        for number, call in enumerate(given):
-            if type(call) is not Call:
-                raise JobRefusedError(
-                    f"call {number}", type(call).__name__, "is not a call; make one with task.call(…)"
-                )
+        given = checked_calls(calls)
         return await self.enqueue_all(given) if given else []
 
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
@@ -252,29 +247,33 @@ class Enqueuer:
                 watcher.before_enqueue(call.task, has_key=call.options.dedupe is not None or has_ids)
         with self._span(calls[0]):
             jobs = self._jobs(calls)
-            ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one
+            ordered = _dependencies_first(jobs)
             if joined is None:
                 stored = await self._insert(await self.runtime.opened(), ordered)
             else:
                 writer = self._transactional("once()")
                 stored = await joined.write(lambda within: writer.insert_in_sync(within, ordered))
                 joined.changed_jobs.update(each.id for each in stored)
-            if ordered != jobs:
-                by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
-                stored = [by_id[job.id] for job in jobs]
-            return self._handles(jobs, stored)
+            return self._handles(jobs, _in_order_of(jobs, ordered, stored))
 
-    async def enqueue_in(self, within: AsyncTransaction, call: Call) -> JobHandle:
-        with self._span(call):
-            writer = self._transactional("enqueue_in")
-            jobs = self._jobs((call,))
-            return self._handles(jobs, await writer.insert_in(within, jobs))[0]
+    async def enqueue_in(self, within: AsyncTransaction, calls: Sequence[Call], method: str) -> list[JobHandle]:
+        """Store calls in the caller's transaction. `method` is the name of the public call, for errors."""
+        writer = self._transactional(method)
+        if not calls:
+            return []
+        with self._span(calls[0]):
+            jobs = self._jobs(calls)
+            ordered = _dependencies_first(jobs)
+            return self._handles(jobs, _in_order_of(jobs, ordered, await writer.insert_in(within, ordered)))
 
-    def enqueue_in_sync(self, within: SyncTransaction, call: Call) -> JobHandle:
-        with self._span(call):
-            writer = self._transactional("enqueue_in_sync")
-            jobs = self._jobs((call,))
-            return self._handles(jobs, writer.insert_in_sync(within, jobs))[0]
+    def enqueue_in_sync(self, within: SyncTransaction, calls: Sequence[Call], method: str) -> list[JobHandle]:
+        writer = self._transactional(method)
+        if not calls:
+            return []
+        with self._span(calls[0]):
+            jobs = self._jobs(calls)
+            ordered = _dependencies_first(jobs)
+            return self._handles(jobs, _in_order_of(jobs, ordered, writer.insert_in_sync(within, ordered)))
 
     def _span(self, call: Call) -> AbstractContextManager[object]:
         return self._telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue, self.runtime.report)
@@ -283,7 +282,8 @@ class Enqueuer:
         store = self.runtime.store
         if store.capabilities.transactional and implements(store, TransactionalJobWriter):
             return store
-        raise CapabilityError(f"the {store.name} job store", "transactions of the caller", option, "Use enqueue()")
+        advice = "Use enqueue_many()" if option.startswith("enqueue_many") else "Use enqueue()"
+        raise CapabilityError(f"the {store.name} job store", "transactions of the caller", option, advice)
 
     def _jobs(self, calls: Sequence[Call]) -> list[NewJob]:
         headers = self._telemetry.headers()
@@ -332,6 +332,28 @@ class Enqueuer:
         except StoreUnavailableError as error:
             ids = tuple(job.id for job in jobs)
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=ids) from error
+
+
+def checked_calls(calls: Iterable[Call]) -> list[Call]:
+    """Return the calls of one batch, or raise `JobRefusedError`."""
+    given = check_batch(calls)
+    for number, call in enumerate(given):
+        if type(call) is not Call:
+            raise JobRefusedError(f"call {number}", type(call).__name__, "is not a call; make one with task.call(…)")
+    return given
+
+
+def _dependencies_first(jobs: list[NewJob]) -> list[NewJob]:
+    """Return the jobs in the order that a store needs. It differs if a call waits for a later one."""
+    return sorted(jobs, key=attrgetter("id"))
+
+
+def _in_order_of(jobs: list[NewJob], ordered: list[NewJob], stored: list[Inserted]) -> list[Inserted]:
+    """Return the store's answers for `ordered` in the order of `jobs`."""
+    if ordered == jobs:
+        return stored
+    by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
+    return [by_id[job.id] for job in jobs]
 
 
 def check_capabilities(job: NewJob, store: JobStore) -> None:

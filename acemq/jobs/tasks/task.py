@@ -318,7 +318,7 @@ class ConfiguredTask[**P, R]:
     @needs_await("enqueue_in_sync(…)")
     async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
-        return await self._enqueuer.enqueue_in(within, self.call(*args, **kwargs))
+        return (await self._enqueuer.enqueue_in(within, (self.call(*args, **kwargs),), "enqueue_in"))[0]
 
     @overload
     def enqueue_in_sync[T](
@@ -328,7 +328,7 @@ class ConfiguredTask[**P, R]:
     def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
     def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Enqueue a job in the transaction of a synchronous session. It needs no event loop."""
-        return self._enqueuer.enqueue_in_sync(within, self.call(*args, **kwargs))
+        return self._enqueuer.enqueue_in_sync(within, (self.call(*args, **kwargs),), "enqueue_in_sync")[0]
 
     @overload
     def handle[T](self: ConfiguredTask[P, Awaitable[T]], job_id: str) -> JobHandle[T]: ...

@@ -2,7 +2,7 @@
 
 import asyncio
 import sys
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from datetime import timedelta
 from unittest.mock import MagicMock
 
@@ -13,8 +13,8 @@ from sqlalchemy.orm import Session
 
 from acemq import DbJobStore, Depends, MemoryJobStore, RetryPolicy
 from acemq.core.clock import MovableClock
-from acemq.errors import ConfigurationError, LeaseLostError, WrongDatabaseError
-from acemq.jobs import JobContext, Jobs
+from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, LeaseLostError, WrongDatabaseError
+from acemq.jobs import Dedupe, JobContext, Jobs, Place, Until
 from acemq.jobs.values import JobState
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
@@ -62,6 +62,9 @@ class AsyncCaller:
     async def enqueue(self, task):
         return await task.enqueue_in(self.session)
 
+    async def enqueue_many(self, jobs, calls):
+        return await jobs.enqueue_many_in(self.session, calls)
+
     async def finish(self, ctx):
         await ctx.finish_in(self.session)
 
@@ -89,6 +92,9 @@ class SyncCaller(AsyncCaller):
 
     async def enqueue(self, task):
         return await self.do(task.enqueue_in_sync, self.session)
+
+    async def enqueue_many(self, jobs, calls):
+        return await self.do(jobs.enqueue_many_in_sync, self.session, calls)
 
     async def finish(self, ctx):
         await self.do(ctx.finish_in_sync, self.session)
@@ -404,3 +410,51 @@ async def test_a_transaction_that_cannot_hold_the_job_is_refused(url, jobs):
         with pytest.raises(ConfigurationError, match="autocommit"):
             await task.enqueue_in(connection)
     assert execute(url, "SELECT id FROM acemq_jobs") == []
+
+
+async def deliver(number: int) -> None:
+    pass
+
+
+@both_callers
+async def test_a_batch_joins_the_transaction_in_few_statements(url, jobs, caller_on):
+    task, statements = jobs.task("deliver")(deliver), []
+    calls = [task.options(dedupe=Dedupe(str(each), Until.DONE)).call(each) for each in reversed(range(500))]
+    async with caller_on(url) as caller:
+        await caller.enqueue_many(jobs, calls)
+        await caller.do(caller.session.rollback)
+        assert (await jobs.read.count(Place.ACTIVE)).value == 0
+        sa.event.listen(caller.session.get_bind(), "before_cursor_execute", lambda *call: statements.append(call[2]))
+        handles = await caller.enqueue_many(jobs, iter(calls))
+        await caller.commit()
+    assert 0 < len(statements) < 25
+    assert (await jobs.read.count(Place.ACTIVE)).value == 500
+    assert [(await handles[at].get()).arguments["number"] for at in (0, -1)] == [499, 0]
+
+
+@both_callers
+@pytest.mark.parametrize("in_harness", [False, True])
+async def test_a_batch_in_a_transaction_has_the_duplicates_and_dependencies_of_any_batch(url, caller_on, in_harness):
+    jobs = Jobs(DbJobStore(url, create_schema=True))
+    task = jobs.task("deliver")(deliver)
+    keyed = task.options(dedupe=Dedupe("key", Until.DONE))
+    calls = [task.options(after=[2]).call(0), keyed.call(1), keyed.call(2)]
+    async with JobsHarness(jobs) if in_harness else nullcontext(), jobs, caller_on(url) as caller:
+        await caller.order(1)
+        assert await caller.enqueue_many(jobs, []) == []
+        # Under MariaDB's REPEATABLE READ, a store cannot tell that a dependency is missing.
+        for wrong in [task] if url.startswith("mariadb") else [task, task.options(after=["unknown"]).call(3)]:
+            with pytest.raises(JobRefusedError):
+                await caller.enqueue_many(jobs, [task.call(4), wrong])
+        last, first, duplicate = await caller.enqueue_many(jobs, calls)
+        assert await first.get() is None
+        await caller.commit()
+        await until_async(last.get)
+        assert (duplicate.id, duplicate.was_new, first.was_new) == (first.id, False, True)
+        assert (await last.get()).after == (first.id,)
+        assert (await jobs.read.count(Place.ACTIVE)).value == 2
+
+
+async def test_a_store_without_transactions_refuses_a_batch():
+    with pytest.raises(CapabilityError, match=r"enqueue_many_in.*Use enqueue_many\(\)"):
+        await Jobs("memory://").enqueue_many_in(MagicMock(), [])

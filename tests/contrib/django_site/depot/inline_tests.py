@@ -14,11 +14,20 @@ from django.utils import timezone, translation
 from django.utils.timezone import now as now_of_a_field
 
 from acemq import RetryPolicy, SoftTimeoutError
-from acemq.contrib.django import asignal_job, cancel, enqueue, get_jobs, signal_job, task_options, with_options
+from acemq.contrib.django import (
+    asignal_job,
+    cancel,
+    enqueue,
+    enqueue_many,
+    get_jobs,
+    signal_job,
+    task_options,
+    with_options,
+)
 from acemq.contrib.django.tasks_api import TaskResult
 from acemq.contrib.django.testing import TaskHarness
-from acemq.errors import StoreError
-from acemq.jobs import Rate, current_job
+from acemq.errors import ConfigurationError, StoreError
+from acemq.jobs import Jobs, Rate, current_job
 from acemq.testing import JobsHarness
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
@@ -225,6 +234,14 @@ class AtCommit:
                 pack.func("view")
             assert labels() == ["view", "task"]
             Parcel.objects.all().delete()
+
+    def test_a_batch_runs_after_its_commit_and_only_with_tasks_of_the_project(self):
+        with pytest.raises(ConfigurationError, match="'other' belongs to other Jobs"):
+            enqueue_many([count.call("refused"), Jobs("memory://").task("other")(lambda: None).call()])
+        with transaction.atomic():
+            handles = enqueue_many(count.call(each) for each in "ab")
+            assert (len(handles), labels()) == (2, [])
+        assert sorted(labels()) == ["a at attempt 1", "b at attempt 1"]
 
     def test_a_task_never_runs_after_a_rollback(self):
         with suppress(Damaged), transaction.atomic():

@@ -7,7 +7,7 @@ from contextlib import suppress
 from django.core.management import call_command
 from django.db import IntegrityError, transaction
 
-from acemq.contrib.django import enqueue, with_options
+from acemq.contrib.django import enqueue, enqueue_many, with_options
 from acemq.errors import SchemaMissingError
 from depot.models import Parcel
 from depot.tasks import book, count, pack, pack_async
@@ -18,6 +18,7 @@ def place(label):
     pack.enqueue(f"{label}: plain")
     with_options(pack_async, lock=label).enqueue(f"{label}: locked")
     enqueue(count, f"{label}: own")
+    enqueue_many(count.call(f"{label}: {each}") for each in ("first", "second"))
 
 
 def main():
