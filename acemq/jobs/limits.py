@@ -50,7 +50,7 @@ class JobLimits(msgspec.Struct, frozen=True, kw_only=True):
     """Limits that a program may change."""
 
     payload: int = 1_000_000
-    """Bytes of the encoded arguments and headers of a job."""
+    """Bytes of the encoded arguments and headers of a job, and of a result. A result may always have 64 KiB."""
     tags: int = 16
     idempotency_retention: timedelta = timedelta(days=30)
     lag: Mapping[str, tuple[timedelta, timedelta]] = {}

@@ -23,6 +23,7 @@ from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import OpenBlock
 from acemq.jobs.stores.registry import job_store_at, needing_sql
 from acemq.jobs.values import (
+    MAX_RESULT_BYTES,
     Actor,
     CancelResult,
     EncodedResult,
@@ -56,6 +57,7 @@ _OF_DATABASES = JobStoreCapabilities(
     workflows=True,
     repairs=True,
     groups=True,
+    max_result=MAX_RESULT_BYTES,
 )
 
 

@@ -10,13 +10,20 @@ from acemq.jobs.values import Inserted, NewJob
 MAX_SHARED_JOBS = 1_000
 MAX_JOBS_OF_SHARING_CALL = 50
 """A call with more jobs shares no commit, because that is a small part of its cost."""
+MAX_SHARED_CHARACTERS = 2_000_000
+"""No further write joins those with so much payload. MariaDB refuses a statement above 16 MiB by default."""
 type _Call[T, R] = tuple[Sequence[T], asyncio.Future[list[R]]]
 
 
 class SharedCalls[T, R]:
-    def __init__(self, send: Callable[[Sequence[T]], Awaitable[list[R]]], most: int) -> None:
-        """`send` returns one result for each item. No further call joins one that has `most` items."""
-        self._send, self._most = send, most
+    def __init__(
+        self, send: Callable[[Sequence[T]], Awaitable[list[R]]], most: int, size_of: Callable[[T], int] | None = None
+    ) -> None:
+        """`send` returns one result for each item. No further call joins one that has `most` items.
+
+        `size_of` returns the characters of the payload that an item writes.
+        """
+        self._send, self._most, self._size_of = send, most, size_of
         self._waiting: deque[_Call[T, R]] = deque()
         self._task: asyncio.Task[None] | None = None
 
@@ -41,10 +48,12 @@ class SharedCalls[T, R]:
 
     def _take(self) -> list[_Call[T, R]]:
         calls: list[_Call[T, R]] = []
-        size = 0
-        while self._waiting and size < self._most:
+        count = size = 0
+        while self._waiting and count < self._most and size < MAX_SHARED_CHARACTERS:
             calls.append(self._waiting.popleft())
-            size += len(calls[-1][0])
+            count += len(items := calls[-1][0])
+            if self._size_of is not None and self._waiting:
+                size += sum(map(self._size_of, items))
         return calls
 
     async def _make(self, calls: Sequence[_Call[T, R]]) -> None:
@@ -67,7 +76,7 @@ class SharedCalls[T, R]:
 class SharedInserts:
     def __init__(self, insert: Callable[[Sequence[NewJob]], Awaitable[list[Inserted]]]) -> None:
         self._insert = insert
-        self._shared = SharedCalls(insert, MAX_SHARED_JOBS)
+        self._shared = SharedCalls(insert, MAX_SHARED_JOBS, lambda job: len(job.payload))
 
     def __call__(self, jobs: Sequence[NewJob]) -> Awaitable[list[Inserted]]:
         # A dedupe key may have to wait for a caller's open transaction. Other jobs must not wait with it.

@@ -276,7 +276,7 @@ class JobContext:
         """Make a call, and record its result. A later run of this job gets that result without the call.
 
         `name` must be unique within the job. The other arguments go to `call`, which runs in a thread unless it is
-        `async`. Its result can have at most 64 KiB, and is decoded by its return annotation.
+        `async`. Its result can have at most 1 MB, and is decoded by its return annotation.
 
         If `call` writes to your database, decorate it with `once`, so that its writes commit together with its record.
         Any other effect can happen twice after a crash, so give other services `step_key` as an idempotency key.

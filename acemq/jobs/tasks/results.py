@@ -1,6 +1,7 @@
 """Return values of tasks and steps: encoded by the codec, and decoded by the function's return annotation."""
 
 import inspect
+import sys
 import typing
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from contextlib import suppress
@@ -25,12 +26,15 @@ from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError,
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.arguments import from_stored, to_stored
 from acemq.jobs.tasks.snooze import JobSnooze
-from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult
+from acemq.jobs.values import MAX_ENTRY_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
 _STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, timedelta, Decimal, bytes)}
 """Types that need no annotation, as the stored result names them. Functions such as `uuid4` have none."""
 _NO_DATA = (Awaitable, Coroutine, Ack, JobSnooze)
+_NO_LIMIT = sys.maxsize
+
+type _Write = Callable[[dict[str, object]], EncodedResult]
 
 
 class ResultCodec:
@@ -57,15 +61,18 @@ class ResultCodec:
         else:
             self._reader = _reader_of(kind, codecs)
 
-    def encode(self, value: object, what: str, stamp: Stamp | None = None) -> EncodedResult:
+    def encode(
+        self, value: object, what: str, stamp: Stamp | None = None, *, most: int = MAX_ENTRY_BYTES
+    ) -> EncodedResult:
         """Encode a value, also one that does not fit. `decode` restores it, or refuses it until a correction.
 
-        Raises `FatalError`: a retry would repeat the work, and fail in the same way.
+        Raises `FatalError`, also above `most` bytes: a retry would repeat the work, and fail in the same way.
         """
+        write = partial(self._write, what=what, stamp=stamp, most=most)
         if self._kind is Any and type(value) in _STANDARD_TYPES.values():
             warn_of_lost_zone(what, value, None, (datetime, "result"))
-            return self._write({"result": value, "type": type(value).__name__}, what, stamp)
-        encoded = self._write({"result": value}, what, stamp)
+            return write({"result": value, "type": type(value).__name__})
+        encoded = write({"result": value})
         try:
             decoded = self.decode(encoded, what)
         except UnreadableResultError:
@@ -73,12 +80,12 @@ class ResultCodec:
         changes = self._changes(value, decoded, what)
         if not changes:
             return encoded
-        if (named := self._as_subclass(value, decoded, what, stamp)) is not None:
+        if (named := self._as_subclass(value, decoded, what, write)) is not None:
             return named
         unfit: dict[str, object] = {"result": value, "unfit": [repr(self._kind), changes[0].text]}
         if conversions := [change for change in changes if change.kind == "converted"]:
             unfit["converted"] = [conversions[0].text, *map(_written_key, conversions)]
-        return self._with_places(unfit, decoded, what, stamp) or self._write(unfit, what, stamp)
+        return self._with_places(unfit, decoded, what, write) or write(unfit)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
         """Return the value of a stored result, or raise `UnreadableResultError`."""
@@ -109,15 +116,13 @@ class ResultCodec:
             ) from error
         return read
 
-    def _with_places(
-        self, unfit: dict[str, object], decoded: object, what: str, stamp: Stamp | None
-    ) -> EncodedResult | None:
+    def _with_places(self, unfit: dict[str, object], decoded: object, what: str, write: _Write) -> EncodedResult | None:
         """Encode a result with the places of its values that became text. `None`: no places bring it back."""
         value = unfit["result"]
         with suppress(Exception):  # A class may raise anything when it is rebuilt, and the work is done by now.
             for places in places_for(value, decoded, self._kind):
                 with suppress(FatalError):  # With these places, the result may be too large.
-                    encoded = self._write({**unfit, "places": places}, what, stamp)
+                    encoded = write({**unfit, "places": places})
                     read = restored(self._read(encoded, what).result, places, self._kind)
                     if all(change.kind == "converted" for change in self._changes(value, read, what)):
                         return encoded
@@ -143,7 +148,7 @@ class ResultCodec:
         """Whether these fields, encoded again, are what is stored. The annotation does not show a corrected class."""
         plain = ResultCodec(Any, self._codecs)
         stored = plain._read(encoded, what).result
-        again = plain._read(self._write({"result": value}, what, None), what).result
+        again = plain._read(self._write({"result": value}, what), what).result
         for key in keys:
             # Some classes write no keys, such as a `RootModel`. Then the whole result counts.
             old, new = (found, [*_under(key, again)]) if (found := [*_under(key, stored)]) else (stored, again)
@@ -152,16 +157,16 @@ class ResultCodec:
         return True
 
     def _copy_of(self, value: object, what: str) -> Any:
-        return self._read(self._write({"result": value}, what, None), what).result
+        return self._read(self._write({"result": value}, what), what).result
 
-    def _as_subclass(self, value: object, decoded: object, what: str, stamp: Stamp | None) -> EncodedResult | None:
+    def _as_subclass(self, value: object, decoded: object, what: str, write: _Write) -> EncodedResult | None:
         """Encode an object of a subclass with the name of its class. `None`: that does not bring it back.
 
         A refusal would come after the work is done, so the result keeps its class if it can.
         """
         if type(value) is type(decoded) or not isinstance(value, type(decoded)):
             return None
-        named = self._write({"result": value, "subclass": [repr(self._kind), class_name(type(value))]}, what, stamp)
+        named = write({"result": value, "subclass": [repr(self._kind), class_name(type(value))]})
         try:
             read = self.decode(named, what)
         except UnreadableResultError:
@@ -200,10 +205,12 @@ class ResultCodec:
             warn_of_changes(what, changes)
         return severe
 
-    def _write(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
+    def _write(
+        self, fields: dict[str, object], what: str, stamp: Stamp | None = None, most: int = _NO_LIMIT
+    ) -> EncodedResult:
         """A refusal would come after the work is done, so a loose place gets text for what the codec refuses."""
         try:
-            return self._write_stamped(fields, what, stamp)
+            return self._write_stamped(fields, what, stamp, most)
         except FatalError as error:
             value = fields["result"]
             if isinstance(error.__cause__, EncodeError):
@@ -211,14 +218,14 @@ class ResultCodec:
                     value = with_texts(value, candidates_of(self._kind))
             if value is fields["result"]:
                 raise
-        return self._write_stamped({**fields, "result": value}, what, stamp)
+        return self._write_stamped({**fields, "result": value}, what, stamp, most)
 
     @writing_paths()
-    def _write_stamped(self, fields: dict[str, object], what: str, stamp: Stamp | None) -> EncodedResult:
+    def _write_stamped(self, fields: dict[str, object], what: str, stamp: Stamp | None, most: int) -> EncodedResult:
         if stamp is not None and _passes_over_stamps(self._codecs):
             with suppress(FatalError):  # A result of nearly the largest size goes without its stamp.
-                return write_fields({**fields, "stamp": msgspec.json.encode(stamp).decode()}, self._codecs, what)
-        return write_fields(fields, self._codecs, what)
+                return write_fields({**fields, "stamp": msgspec.json.encode(stamp).decode()}, self._codecs, what, most)
+        return write_fields(fields, self._codecs, what, most)
 
 
 def _written_key(change: Change) -> str:
@@ -248,16 +255,17 @@ def _passes_over_stamps(codecs: Codecs) -> bool:
     return True
 
 
-def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str = "return") -> EncodedResult:
+def write_fields(
+    fields: dict[str, object], codecs: Codecs, what: str, most: int, verb: str = "return"
+) -> EncodedResult:
     """Encode the fields of a result. Raises `FatalError` if they cannot be encoded, or are too large."""
     try:
         body, content_type = codecs.write(fields)
     except EncodeError as error:
         raise FatalError(f"{what} cannot be encoded: {error}") from error
-    if len(body) > MAX_RESULT_BYTES:
+    if len(body) > most:
         raise FatalError(
-            f"{what} has {len(body):,} bytes, and may have {MAX_RESULT_BYTES:,}; "
-            f"store the data elsewhere, and {verb} its key"
+            f"{what} has {len(body):,} bytes, and may have {most:,}; store the data elsewhere, and {verb} its key"
         )
     return EncodedResult(*to_stored(body, content_type))
 

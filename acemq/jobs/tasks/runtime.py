@@ -33,7 +33,7 @@ from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
 from acemq.jobs.tasks.telemetry import JobTelemetry
-from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
+from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 log = logging.getLogger("acemq")
@@ -231,6 +231,11 @@ class JobRuntime:
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds if len(self._uses) > 1 else None):
                 await sleep(self.clock, seconds)
+
+    @property
+    def max_result(self) -> int:
+        """Most bytes of a result: the limit of arguments, but at least 64 KiB, and no more than the store keeps."""
+        return min(max(self.limits.payload, MAX_ENTRY_BYTES), self.store.capabilities.max_result)
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)

@@ -27,7 +27,7 @@ from acemq.jobs.tasks.arguments import read_untyped
 from acemq.jobs.tasks.context import check_wait_name
 from acemq.jobs.tasks.results import with_class, write_fields
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Actor, AttemptRecord, EncodedResult, Signal
+from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, AttemptRecord, EncodedResult, Signal
 
 STALLED = "has recorded the wait"
 """Is in the note of a run whose recorded waits do not fit the code."""
@@ -122,7 +122,7 @@ def new_signal(
         if not runtime.store.capabilities.workflows:
             raise CapabilityError(f"the {runtime.store.name} job store", "workflows", "id=")
     try:
-        encoded = write_fields(with_class(value), runtime.codecs, "has a value that", "send")
+        encoded = write_fields(with_class(value), runtime.codecs, "has a value that", MAX_ENTRY_BYTES, "send")
     except FatalError as error:
         raise JobRefusedError("signal", name, str(error)) from error
     actor = None if by is None else actor_of(by)

@@ -440,7 +440,7 @@ class Task[**P, R](ConfiguredTask[P, R]):
         if self.result_codec is None or self.defaults.keep_result is None:
             return None
         what = f"the result of task {self.name!r}"
-        encoded = self.result_codec.encode(value, what)
+        encoded = self.result_codec.encode(value, what, most=self._enqueuer.runtime.max_result)
         self.result_codec.check(encoded, what)
         return KeptResult(encoded, self.defaults.keep_result)
 

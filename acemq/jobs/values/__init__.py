@@ -15,6 +15,8 @@ from acemq.jobs.values.job import (
 )
 from acemq.jobs.values.limits import (
     LONGEST_RETENTION,
+    MAX_ENTRY_BYTES,
+    MAX_RESULT_BYTES,
     Breaker,
     BreakerReport,
     BreakerState,
@@ -46,7 +48,6 @@ from acemq.jobs.values.records import (
     Requeue,
 )
 from acemq.jobs.values.runs import (
-    MAX_RESULT_BYTES,
     STEP_NAME_LIMIT,
     Bury,
     CompletedKey,
@@ -81,6 +82,7 @@ __all__ = [
     "GROUP_HEADER",
     "GROUP_LIMIT",
     "LONGEST_RETENTION",
+    "MAX_ENTRY_BYTES",
     "MAX_RESULT_BYTES",
     "STEP_NAME_LIMIT",
     "Acted",

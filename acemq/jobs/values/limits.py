@@ -186,6 +186,12 @@ class Purged(msgspec.Struct, frozen=True, kw_only=True):
         return self.done + self.dead + self.keys + self.other
 
 
+MAX_ENTRY_BYTES = 65_536
+"""Every store keeps a result or journal entry of this size. Signals and acemq's own entries stay within it."""
+MAX_RESULT_BYTES = 1_000_000
+"""`max_result` of acemq's own stores."""
+
+
 class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """The abilities and limits of a job store."""
 
@@ -215,3 +221,5 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
     max_payload: int = 1_000_000
     """Most bytes of arguments and headers. Beyond it, `insert` raises `JobRefusedError`."""
+    max_result: int = MAX_ENTRY_BYTES
+    """Most bytes of the result of a task or step. Base64 makes one that is not text a third longer than that."""

@@ -10,8 +10,6 @@ from acemq.jobs.values.job import DeadReason
 from acemq.jobs.values.limits import RateLimit
 from acemq.jobs.values.records import Actor
 
-MAX_RESULT_BYTES = 65_536
-"""The limit applies before base64, which makes a payload that is not text a third longer."""
 STEP_NAME_LIMIT = 128
 
 

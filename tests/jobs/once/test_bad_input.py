@@ -63,7 +63,7 @@ async def test_once_above_a_decorator_that_returns_no_function_is_refused(shop):
 
 
 async def test_the_handler_cannot_take_a_result_that_is_too_large_for_a_refusal(shop):
-    book = shop.booking("async", lambda _: "x" * 100_000)
+    book = shop.booking("async", lambda _: "x" * 1_000_000)
 
     @shop.jobs.task("flow")
     async def flow(job: JobContext) -> None:

@@ -148,14 +148,14 @@ async def test_a_middleware_that_accepts_keeps_the_handlers_result(jobs):
 
 
 async def test_the_largest_result_is_kept(jobs):
-    text = "x" * (65_536 - len('{"result":""}'))
+    text = "x" * (1_000_000 - len('{"result":""}'))
     assert await result_of(jobs, returning(text, str)) == text
 
 
 @pytest.mark.parametrize(
     ("function", "reason", "text"),
     [
-        (returning("x" * 65_524, str), "fatal", "task 't' has 65,537 bytes, and may have 65,536"),
+        (returning("x" * 999_988, str), "fatal", "task 't' has 1,000,001 bytes, and may have 1,000,000"),
         (returning(object(), ...), "fatal", "task 't' cannot be encoded"),
         (returning("one", int), "unreadable", "task 't' does not fit the return annotation"),
         (returning(Ack.reject("closed"), Ack | int), "rejected", "closed"),

@@ -213,7 +213,7 @@ async def test_a_middleware_that_swallows_errors_cannot_turn_a_half_done_saga_in
             await proceed()
 
     async def too_large(order: Order) -> str:
-        return "x" * 70_000
+        return "x" * 1_000_000
 
     jobs.use(swallow)
     await harness.run(handle := await jobs.saga(shop.saga("a").step("b", too_large)).enqueue(ORDER))

@@ -121,7 +121,7 @@ def makes_unknown() -> Unknown:  # noqa: F821
         (lambda job: job.step("", int), "must be a text of 1 to 128 characters"),
         (lambda job: job.step("\0", int), "has a NUL"),
         (lambda job: job.step("a", "text"), "step 'a' got a str; pass the function"),
-        (lambda job: job.step("a", str, "x" * 65_524), "step 'a' has 65,537 bytes, and may have 65,536"),
+        (lambda job: job.step("a", str, "x" * 999_988), "step 'a' has 1,000,001 bytes, and may have 1,000,000"),
         (lambda job: job.step("a", object), "step 'a' cannot be encoded"),
         (lambda job: job.step("a", makes_lock), "step 'a' cannot be recorded"),
         (lambda job: job.step("a", makes_unknown), "return annotation cannot be resolved"),

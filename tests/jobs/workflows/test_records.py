@@ -8,7 +8,7 @@ import pytest
 from acemq import MemoryJobStore, RetryPolicy, Saga, StoreUnavailableError
 from acemq.jobs import JobContext, Jobs, current_job
 from acemq.jobs.stores.signals import ENDED
-from acemq.jobs.values import MAX_RESULT_BYTES
+from acemq.jobs.values import MAX_ENTRY_BYTES
 from tests.jobs.workflows.kills import open_world
 
 pytestmark = pytest.mark.virtual_time
@@ -146,7 +146,7 @@ async def test_many_long_errors_are_stored_in_entries_that_fit_each_store(world,
     names = [str(number) for number in range(40)]
     await world.result(handle := await start(handler, retry=RetryPolicy.none()), 1)
     sizes = [len(each.payload) for each in (await world.link.steps(handle.id)).values()]
-    assert max(sizes) <= MAX_RESULT_BYTES < sum(sizes)
+    assert max(sizes) <= MAX_ENTRY_BYTES < sum(sizes)
     assert world.calls == names
 
 

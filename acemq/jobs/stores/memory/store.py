@@ -12,7 +12,7 @@ from acemq.jobs.stores.memory.schedules import MemorySchedules
 from acemq.jobs.stores.memory.signals import MemorySignals
 from acemq.jobs.stores.memory.worker_operations import WorkerOperations
 from acemq.jobs.stores.rules import details_of
-from acemq.jobs.values import Acted, Actor, JobRecord, JobStoreCapabilities
+from acemq.jobs.values import MAX_RESULT_BYTES, Acted, Actor, JobRecord, JobStoreCapabilities
 
 
 class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySignals, MemoryResults):
@@ -43,6 +43,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySig
             workflows=True,
             repairs=True,
             groups=True,
+            max_result=MAX_RESULT_BYTES,
             max_active=max_active,
         )
 

@@ -54,10 +54,22 @@ class RedisJobReading:
         return [as_read(from_lua(AttemptRecord, each)) for each in await self._runner.step("attempts", id=job_id)]
 
     async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
-        return {id: from_lua(TaskResult, result) async for id, result in self._by_ids("results", ids)}
+        found: dict[str, TaskResult] = {}
+        first = 0
+        while first < len(ids):
+            rows, count = await self._runner.step("results", ids=ids[first : first + RECORDS_PER_READ])
+            found.update((id, from_lua(TaskResult, result)) for id, result in rows)
+            first += count
+        return found
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:
-        return {name: from_lua(EncodedResult, each) async for name, each in self._all("recorded_steps", id=job_id)}
+        found: dict[str, EncodedResult] = {}
+        has_more = True
+        while has_more:
+            after = next(reversed(found), "")
+            rows, has_more = await self._runner.step("recorded_steps", id=job_id, after=after, most=RECORDS_PER_READ)
+            found.update((name, from_lua(EncodedResult, each)) for name, each in rows)
+        return found
 
     async def page(self, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
         check_page(most)

@@ -22,6 +22,7 @@ from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedInserts
 from acemq.jobs.stores.signals import SIGNAL, accept, is_progress, prefixes_to_read, signal_entry
 from acemq.jobs.values import (
+    MAX_RESULT_BYTES,
     BreakerReport,
     BreakerState,
     EncodedResult,
@@ -102,6 +103,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             workflows=True,
             repairs=True,
             groups=True,
+            max_result=MAX_RESULT_BYTES,
             max_active=max_active,
         )
 

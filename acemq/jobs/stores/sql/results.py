@@ -14,7 +14,7 @@ from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 MAX_SHARED_STEPS = 100
-"""Most steps in one transaction. Each may have 64 KiB."""
+"""Most steps in one transaction."""
 _NEVER = 2**62
 
 
@@ -22,6 +22,9 @@ class NewStep(NamedTuple):
     job: FencedId
     name: str
     result: EncodedResult
+
+    def size(self) -> int:
+        return len(self.result.payload)
 
 
 def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult]:

@@ -65,6 +65,7 @@ from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import (
+    MAX_RESULT_BYTES,
     Actor,
     AttemptRecord,
     BreakerReport,
@@ -167,6 +168,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             workflows=True,
             repairs=True,
             groups=True,
+            max_result=MAX_RESULT_BYTES,
         )
 
     @property
@@ -178,7 +180,9 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     def _use(self, engine: AsyncEngine | sa.Engine) -> None:
         self._runner = self._make_runner(engine=engine)
         self._insert = SharedInserts(self._insert_now)
-        self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
+        self._record_steps = SharedCalls(
+            partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS, NewStep.size
+        )
         self._read_steps = SharedCalls(self._read_steps_now, MAX_SHARED_STEPS)
         self._read_attempts = self._shared_read(reading.attempts_of_each)
         self._read_jobs = self._shared_read(reading.get_each)

@@ -11,6 +11,7 @@ import msgspec
 
 from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.shared_calls import MAX_SHARED_CHARACTERS
 from acemq.jobs.tasks.store_calls import Outage
 from acemq.jobs.values import Bury, JobOutcome, JobState, Succeed
 from acemq.jobs.worker.handling.job_run import JobRun
@@ -49,9 +50,19 @@ class JobSettler:
     async def run(self) -> None:
         while True:
             while self._waiting:
-                await self._settle(list(islice(self._waiting, MAX_JOBS_PER_SETTLEMENT)))
+                await self._settle(self._next_batch())
             self._added.clear()
             await self._added.wait()
+
+    def _next_batch(self) -> list[Ended]:
+        batch = list(islice(self._waiting, MAX_JOBS_PER_SETTLEMENT))
+        size = 0
+        for count, ended in enumerate(batch, 1):
+            if (result := ended.run.result) is not None:
+                size += len(result.value.payload)
+                if size >= MAX_SHARED_CHARACTERS:
+                    return batch[:count]
+        return batch
 
     async def _settle(self, batch: Sequence[Ended]) -> None:
         """Settle the first runs that wait. One that the store refuses goes behind the others."""

@@ -18,7 +18,7 @@ from acemq.errors import JobStoppedError, LeaseLostError, StoreUnavailableError
 from acemq.jobs.formats.notes import Note, NoteKind, Stamp, notes_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import FINAL, NOTES, Entries, as_entry, is_progress
-from acemq.jobs.values import MAX_RESULT_BYTES, AttemptRecord, EncodedResult
+from acemq.jobs.values import MAX_ENTRY_BYTES, AttemptRecord, EncodedResult
 lazy from acemq.jobs.worker.context import WorkerContext
 lazy from acemq.jobs.worker.handling.job_run import JobRun
 
@@ -329,12 +329,12 @@ class Journal:
 
 
 def _in_parts(notes: Sequence[Note]) -> Iterator[list[Note]]:
-    """Split notes into lists that are no larger than a result."""
+    """Split notes into lists that are no larger than an entry may be."""
     part: list[Note] = []
     size = 0
     for note in notes:
         length = len(msgspec.json.encode(note)) + 1
-        if part and size + length >= MAX_RESULT_BYTES:
+        if part and size + length >= MAX_ENTRY_BYTES:
             yield part
             part = []
             size = 0

@@ -29,7 +29,18 @@ class StepCodec:
         value = with_handles(value, self._runtime)
         if _hides_handle(value):
             raise FatalError(f"{self._what} has handles of jobs in a {type(value).__name__}; return one, or a list")
-        return self._codec.encode(pack_handles(value) if are_handles(value) else value, self._what, stamp)
+        if not are_handles(value):
+            return self._codec.encode(value, self._what, stamp, most=self._runtime.max_result)
+        # The size of this record is not the program's choice, so only the store limits it.
+        most = self._runtime.store.capabilities.max_result
+        try:
+            return self._codec.encode(pack_handles(value), self._what, stamp, most=most)
+        except FatalError as error:
+            if error.__cause__ is not None:  # The codec has refused it.
+                raise
+            raise FatalError(
+                f"{self._what} has more handles than fit into {most:,} bytes; divide the jobs among several steps"
+            ) from None
 
     def decode(self, encoded: EncodedResult) -> Any:
         value = self._codec.decode(encoded, self._what)

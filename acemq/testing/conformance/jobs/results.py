@@ -6,7 +6,7 @@ from datetime import timedelta
 from acemq._util.inspection import implements
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.values import (
-    MAX_RESULT_BYTES,
+    MAX_ENTRY_BYTES,
     STEP_NAME_LIMIT,
     EncodedResult,
     FencedId,
@@ -23,7 +23,7 @@ from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
 
 ONE = EncodedResult('{"result": "é\N{COLLISION SYMBOL}"}', "application/json")
-LARGEST = EncodedResult("A" * (MAX_RESULT_BYTES * 4 // 3 + 3), "application/msgpack;base64")
+LARGE = EncodedResult("A" * (MAX_ENTRY_BYTES * 4 // 3 + 3), "application/msgpack;base64")
 
 
 def _success(job: FencedId, value: EncodedResult = ONE, keep: timedelta = HOUR) -> Succeed:
@@ -36,15 +36,30 @@ class ResultScenarios(JobStoreHooks):
         ids = [*await bench.add(4), bench.job().id]
         short, long, plain, _ = await bench.run(4)
         await bench.forward(30 * SECOND)
-        assert await bench.settle(_success(short), _success(long, LARGEST, DAY), Succeed(job=plain)) == [True] * 3
+        assert await bench.settle(_success(short), _success(long, LARGE, DAY), Succeed(job=plain)) == [True] * 3
         other = await bench.open()
         await bench.forward(HOUR - SECOND)
-        assert await other.results(ids) == {short.id: TaskResult("t", ONE), long.id: TaskResult("t", LARGEST)}
+        assert await other.results(ids) == {short.id: TaskResult("t", ONE), long.id: TaskResult("t", LARGE)}
         await bench.forward(SECOND)
         assert list(await other.results(ids)) == [long.id]
         assert (await bench.store.purge_expired(Retention(), 100)).done == 0
         assert list(await other.results(ids)) == [long.id]
         assert await other.results([]) == {}
+
+    @job_scenario("J-167", "the longest result")
+    async def test_j167_longest(self, bench: Bench) -> None:
+        most = bench.store.capabilities.max_result
+        assert most >= MAX_ENTRY_BYTES
+        binary = EncodedResult("A" * (most * 4 // 3 + 3), "application/msgpack;base64")
+        text = EncodedResult("é\\'" * (most // 4), "application/json")
+        await bench.add(2)
+        values = dict(zip(await bench.run(2), (binary, text), strict=True))
+        for run, value in values.items():
+            assert await bench.store.record_step(run, "long", value)
+            assert await bench.store.steps(run.id) == {"long": value}
+        assert await bench.settle(*(_success(run, value) for run, value in values.items())) == [True, True]
+        found = await (await bench.open()).results([run.id for run in values])
+        assert found == {run.id: TaskResult("t", value) for run, value in values.items()}
 
     @job_scenario("J-161", "a run that has lost its job stores no result and no step")
     async def test_j161_fenced(self, bench: Bench) -> None:
@@ -56,10 +71,10 @@ class ResultScenarios(JobStoreHooks):
         assert not await bench.store.record_step(new.job, "fetched", ONE)
         await bench.start(new.job)
         assert not await bench.store.record_step(old, "stale", ONE)
-        assert await bench.settle(_success(old, LARGEST)) == [False]
+        assert await bench.settle(_success(old, LARGE)) == [False]
         assert await bench.store.results([job]) == {}
         assert await bench.settle(_success(new.job)) == [True]
-        assert await bench.settle(_success(new.job, LARGEST)) == [False]
+        assert await bench.settle(_success(new.job, LARGE)) == [False]
         assert not await bench.store.record_step(new.job, "ended", ONE)
         assert await bench.store.results([job]) == {job: TaskResult("t", ONE)}
         assert await bench.store.steps(job) == {}
@@ -106,11 +121,11 @@ class ResultScenarios(JobStoreHooks):
         names = ("a", "A", "a ", "ä", "state", "'%s :x/{", "\N{COLLISION SYMBOL}" * STEP_NAME_LIMIT)
 
         async def record(store: JobStore, number: int) -> bool:
-            return await store.record_step(run, names[number % len(names)], LARGEST)
+            return await store.record_step(run, names[number % len(names)], LARGE)
 
         assert all(await bench.at_once(2 * len(names), record))
         assert await bench.store.record_step(run, "a", ONE)
-        assert await bench.store.steps(run.id) == dict.fromkeys(names, LARGEST)
+        assert await bench.store.steps(run.id) == dict.fromkeys(names, LARGE)
         assert await bench.store.steps(other.id) == {}
 
     @job_scenario("J-165", "results and steps are deleted with their job")

@@ -68,7 +68,7 @@ def unwanted():
 @task
 @task_options(keep_result=None, atomic=True)
 def unwanted_atomic():
-    return "x" * 70_000
+    return "x" * 1_000_000
 
 
 @task

@@ -52,7 +52,7 @@ def fail(how):
 
 @task
 def give(what):
-    return {"set": {1}, "large": "x" * 70_000, "numbered": {1: 2}}[what]
+    return {"set": {1}, "large": "x" * 1_000_000, "numbered": {1: 2}}[what]
 
 
 @task(takes_context=True, queue_name="mail", priority=3)

@@ -262,6 +262,17 @@ async def test_recorded_steps_are_read_in_parts(bench):
     assert await bench.store.steps(job.id) == steps
 
 
+async def test_large_results_and_steps_are_read_in_parts(bench):
+    ids, value = await bench.add(45), EncodedResult("x" * 250_000, "text")
+    runs = await bench.run(45)
+    for name in ids:
+        await bench.store.record_step(runs[0], name, value)
+    assert await bench.store.steps(runs[0].id) == dict.fromkeys(ids, value)
+    await bench.settle(*(Succeed(job=run, result=KeptResult(value, timedelta(hours=1))) for run in runs))
+    found = await bench.store.results(["unknown", *ids])
+    assert {id: each.value for id, each in found.items()} == dict.fromkeys(ids, value)
+
+
 async def test_each_new_connection_refuses_a_policy_that_deletes_any_key(start_redis):
     server = start_redis(maxmemory_policy="volatile-lru")
     async with Jobs(store := RedisJobStore(server.url, allow_eviction=True)):

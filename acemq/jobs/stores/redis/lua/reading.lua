@@ -89,13 +89,24 @@ function steps.attempts(request)
   end)
 end
 
+-- A result may have a megabyte, and Redis serves no other client during a step. So a read ends above this size.
+local MAX_READ_BYTES = 4000000
+local STEPS_PER_RANGE = 20
+
+-- Returns the results, and the number of ids that it has read.
 function steps.results(request)
-  local found = {}
-  for _, id in ipairs(request.ids) do
+  local found, size = {}, 0
+  for count, id in ipairs(request.ids) do
     local result = Results:get(id)
-    append(found, result and result.expires_at > now and { id, result } or nil)
+    if result and result.expires_at > now then
+      append(found, { id, result })
+      size = size + #result.value.payload
+      if size >= MAX_READ_BYTES then
+        return { found, count }
+      end
+    end
   end
-  return found
+  return { found, #request.ids }
 end
 
 local function show_step(entry)
@@ -103,8 +114,20 @@ local function show_step(entry)
   return { name, unpack_record(result) }
 end
 
+-- Returns the entries after a name, and whether more may follow.
 function steps.recorded_steps(request)
-  return map(index['steps:' .. request.id]:after(request.after .. '\1', request.most), show_step)
+  local found, size, after = {}, 0, request.after
+  repeat
+    local entries = index['steps:' .. request.id]:after(after .. '\1', STEPS_PER_RANGE)
+    for _, entry in ipairs(entries) do
+      append(found, show_step(entry))
+      size, after = size + #entry, found[#found][1]
+    end
+    if #entries < STEPS_PER_RANGE then
+      return { found, false }
+    end
+  until #found >= request.most or size >= MAX_READ_BYTES
+  return { found, true }
 end
 
 -- Lists
