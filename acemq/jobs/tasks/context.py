@@ -253,7 +253,10 @@ class JobContext:
             raise JobStoppedError(reason)
 
     def progress(self, percent: int | None = None, note: str | None = None) -> None:
-        """Report progress, from any thread. The newest report is stored within about a second."""
+        """Report progress, from any thread. The newest report is stored within about a second.
+
+        After a wait, a workflow keeps its last report. Those that its replay repeats do not count.
+        """
         if percent is not None and not (isinstance(percent, int | float) and 0 <= percent <= 100):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(f"percent={percent!r} must be a number from 0 to 100")
         if note is not None:

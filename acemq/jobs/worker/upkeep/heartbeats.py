@@ -72,6 +72,9 @@ class Heartbeats:
         runs = {job: run for job, run in self._runs.leased.items() if not run.own_end.holds_lock}
         begun = {job for job, run in runs.items() if run.has_begun}
         progress = {job: new for job, run in runs.items() if (new := run.progress) and new is not run.stored_progress}
+        for job in [job for job in progress if runs[job].is_replaying]:
+            del progress[job]
+            self._has_progress.set()  # The replay may have ended by the next heartbeat.
         answer = await self._store.heartbeat(
             Heartbeat(worker=self._describe(), jobs=tuple(sorted(runs)), lease=self._lease, progress=progress)
         )

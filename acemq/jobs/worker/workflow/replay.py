@@ -94,6 +94,11 @@ class HandlerReplay:
         """Whether no earlier run has made this call, or any that is still to come."""
         return not self.missing() and all(note.visit != call.visit for note in self._journal.notes(call.name, "called"))
 
+    def may_have_suspended_at(self, call: WorkflowCall) -> bool:
+        """Whether the run comes to a recorded wait, or to a step that has waited for a retry."""
+        is_recorded = call.name in self._unreached
+        return is_recorded and (call.name.startswith(BEGAN) or bool(self._journal.notes(call.name, "retry")))
+
     def add_call(self, call: WorkflowCall, *, needs_note: bool) -> None:
         event: _Event = ("call", call.name, call.visit)
         self._unreached.discard(call.name)

@@ -107,6 +107,11 @@ class BranchTurns:
         return self._replay
 
     @property
+    def has_begun(self) -> bool:
+        """Whether `replay` exists, so that reading it has no effect."""
+        return self._replay is not None
+
+    @property
     def is_over_for_caller(self) -> bool:
         """Whether the handler is being left or stopped, or has ended without the caller."""
         is_over = self._is_leaving or self.is_closed or self._run.cancelled is not None
@@ -147,6 +152,8 @@ class BranchTurns:
             self._has_branched = True
             branches.on_end = self._changed.set
         is_ordered = self._has_branched or bool(self.failures) or call.follows_timeout
+        if self.replay.may_have_suspended_at(call):
+            self._waits.restore_progress()
         self.replay.add_call(call, needs_note=is_new and is_ordered)
         self.failures.add_call(call)
         self._wake()
