@@ -253,7 +253,7 @@ class JobContext:
             raise JobStoppedError(reason)
 
     def progress(self, percent: int | None = None, note: str | None = None) -> None:
-        """Report progress, from any thread. The newest report is stored within about a second.
+        """Report progress, from any thread. The newest report is stored within about a second, and with the success.
 
         After a wait, a workflow keeps its last report. Those that its replay repeats do not count.
         """

@@ -16,7 +16,7 @@ from acemq.jobs.values import JobRecord, JobState
 def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
     """Return the record with its arguments decoded, and without the values that its task redacts."""
     if record.state is JobState.SUCCEEDED and record.progress not in (None, 100):
-        # Only heartbeats store the progress, so the last reports of a job are missing.
+        # The job has done more since its last report, so that note no longer holds.
         record = msgspec.structs.replace(record, progress=100, progress_note=None)
     task = tasks.get(record.task)
     arguments = _decoded(record, task)

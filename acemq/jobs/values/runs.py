@@ -226,6 +226,8 @@ class Succeed(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The job that had completed the idempotency key. This one did not run."""
     note: str = ""
     result: KeptResult | None = None
+    progress: Progress | None = None
+    """The last report of the run. If a store ignores it, the job keeps that of the last heartbeat."""
 
 
 class Retry(msgspec.Struct, frozen=True, kw_only=True):

@@ -458,3 +458,19 @@ async def test_a_batch_in_a_transaction_has_the_duplicates_and_dependencies_of_a
 async def test_a_store_without_transactions_refuses_a_batch():
     with pytest.raises(CapabilityError, match=r"enqueue_many_in.*Use enqueue_many\(\)"):
         await Jobs("memory://").enqueue_many_in(MagicMock(), [])
+
+
+@pytest.mark.parametrize("in_transaction", [False, True])
+async def test_the_last_report_is_stored_with_the_success(url, jobs, in_transaction):
+    @jobs.task("review")
+    async def review(job: JobContext):
+        job.progress(100, "approved")
+        if in_transaction:
+            async with AsyncCaller(url) as caller:
+                await caller.finish(job)
+                await caller.commit()
+
+    handle = await review.enqueue()
+    await jobs.run("default", until_idle=True)
+    job = await handle.get()
+    assert (job.state, job.progress, job.progress_note) == ("succeeded", 100, "approved")

@@ -90,3 +90,13 @@ async def test_a_retry_keeps_a_report_that_came_after_the_last_wait(world, jobs,
     handle = await start(handler, retry=RetryPolicy.fixed(2, 1))
     await world.advance(60)
     assert (failed, await jobs.read.progress(handle.id)) == ([True], Progress(50))
+
+
+async def test_the_last_report_stays_after_the_success(world, jobs, start):
+    async def handler(job: JobContext) -> None:
+        job.progress(50, "waiting")
+        await job.sleep("review", 60)
+        job.progress(100, "approved")
+
+    await world.result(handle := await start(handler))
+    assert await jobs.read.progress(handle.id) == Progress(100, "approved")

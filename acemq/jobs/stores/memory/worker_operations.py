@@ -38,6 +38,7 @@ from acemq.jobs.values import (
     JobState,
     JobStoreCapabilities,
     NewJob,
+    Progress,
     Recovered,
     Snooze,
     Start,
@@ -242,8 +243,7 @@ class WorkerOperations:
         for job, progress in heartbeat.progress.items():
             row = data.active.running(job)
             if row is not None:
-                row.progress = progress.percent
-                row.progress_note = None if progress.note is None else storable(progress.note)
+                _set_progress(row, progress)
         cancels = {row.run: row.cancel_requested_by for row in rows if row.cancel_requested_by is not None}
         return HeartbeatResult(kept=frozenset(row.run for row in rows), cancels=cancels, now=now)
 
@@ -288,6 +288,8 @@ class WorkerOperations:
         row.outcome = "succeeded" if done.duplicate_of is None else "duplicate"
         row.note = storable(done.note) or (f"done by {done.duplicate_of}" if done.duplicate_of else None)
         row.result = done.result
+        if done.progress is not None:
+            _set_progress(row, done.progress)
         if done.completed is not None:
             self._data.complete_claim(row, done.completed, now)
         self._data.count_run(row, row.outcome, now)
@@ -374,3 +376,8 @@ def _fetched_job(row: JobRow) -> FetchedJob:
 def _may_replace(new: NewJob, old: JobRow) -> bool:
     is_waiting = old.dedupe is not None and old.dedupe.until is Until.STARTED and not old.attempt
     return is_waiting and new.lock in (None, old.lock)
+
+
+def _set_progress(row: JobRow, progress: Progress) -> None:
+    row.progress = progress.percent
+    row.progress_note = None if progress.note is None else storable(progress.note)

@@ -19,7 +19,7 @@ from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_S
 from acemq.jobs.stores.sql.tables import KEPT
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome
-from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult
+from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult, Progress
 
 STRIPES = 16
 """Rows of the series for one minute, so that workers do not wait for each other."""
@@ -45,6 +45,7 @@ class Ends:
         self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
         """The updates of pending jobs, grouped by the columns that change."""
         self._results: list[Values] = []
+        self._progress: list[Values] = []
         self._completed: list[Values] = []
 
     def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
@@ -108,6 +109,10 @@ class Ends:
         until = self._tx.now + to_microseconds(result.keep)
         self._results.append({"job_id": row["id"], "task": row["task"], "expires_at": until, **asdict(result.value)})
 
+    def set_progress(self, row: Row, progress: Progress) -> None:
+        note = progress.note and storable(progress.note)
+        self._progress.append({"id": row["id"], "progress": progress.percent, "progress_note": note})
+
     def complete(self, row: Row, done: CompletedKey) -> None:
         """Record that the work under an idempotency key is done."""
         claim = {"task": row["task"], "idempotency_key": done.key, "job_id": row["id"], "fence": row["fence"]}
@@ -152,6 +157,7 @@ class Ends:
         tx.insert_missing(tables.attempts, self._attempts)
         self._trim_attempts()
         tx.insert_missing(tables.results, self._results)
+        tx.update_each(tables.jobs, self._progress)
         self._move()
         for rows in self._pending.values():
             tx.update_each(tables.jobs, rows)

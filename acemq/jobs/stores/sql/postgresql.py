@@ -215,7 +215,10 @@ class FastSteps:
 
     async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
         """`None` for each outcome that is left to the general step."""
-        if any(type(each) is not Succeed or each.completed or each.duplicate_of or each.note for each in outcomes):
+        if any(
+            type(each) is not Succeed or each.completed or each.duplicate_of or each.note or each.progress
+            for each in outcomes
+        ):
             return [None] * len(outcomes)
         # The rows are locked in order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])

@@ -85,6 +85,8 @@ def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bo
 def _succeed(ends: Ends, row: Row, done: Succeed) -> None:
     if done.result is not None:
         ends.keep(row, done.result)
+    if done.progress is not None:
+        ends.set_progress(row, done.progress)
     if done.completed is not None:
         ends.complete(row, done.completed)
     outcome: Literal["succeeded", "duplicate"] = "succeeded" if done.duplicate_of is None else "duplicate"

@@ -18,7 +18,7 @@ from acemq.jobs.values import Succeed
 
 def finish_plain_job(tx: JobTransaction, done: Succeed) -> bool:
     """`False`: nothing was written, and the general statements have to decide."""
-    if tx.dialect != "postgresql" or done.completed or done.duplicate_of or done.note:
+    if tx.dialect != "postgresql" or done.completed or done.duplicate_of or done.note or done.progress:
         return False
     values = {
         "job": done.job.id,

@@ -53,7 +53,7 @@ class EndInTransaction:
         if not keeps and result is not UNSET:
             raise FatalError(f"task {name!r} keeps no result; give it keep_result=, or call finish_in without result=")
         kept = self._run.task.kept(result) if keeps else None
-        return Succeed(job=self._run.job.job, completed=self._run.completed, result=kept)
+        return Succeed(job=self._run.job.job, completed=self._run.completed, result=kept, progress=self._run.progress)
 
     @contextmanager
     def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:

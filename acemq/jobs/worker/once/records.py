@@ -139,7 +139,7 @@ class TaskRecord(Record):
         run = self.run
         run.check_return(result)
         kept = None if isinstance(result, Ack) else run.task.kept(result)
-        done = Succeed(job=run.job.job, completed=run.completed, result=kept)
+        done = Succeed(job=run.job.job, completed=run.completed, result=kept, progress=run.progress)
         with run.own_end.writing():
             if not cast("TransactionalJobWriter", self.worker.store).finish_in_sync(within, done):
                 raise run.lease_lost_error()

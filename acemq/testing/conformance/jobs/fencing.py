@@ -30,6 +30,7 @@ from acemq.testing.conformance.jobs.bench import (
 )
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
+from acemq.testing.conformance.runner import Undeclared
 
 IDEMPOTENT = {"retry_after_crash": True}
 
@@ -224,6 +225,17 @@ class FencingScenarios(JobStoreHooks):
         assert (record.progress, record.progress_note) == (None, None)
         await bench.heartbeat(old, new, progress={old: Progress(90, "late"), new: Progress(5)})
         assert (await bench.get(new)).progress == 5
+
+    @job_scenario("J-127", "a success keeps the last progress, if the store follows `Succeed.progress`")
+    async def test_j127_last_progress(self, bench: Bench) -> None:
+        await bench.add(2)
+        run, other = await bench.run(2)
+        await bench.heartbeat(run, other, progress=dict.fromkeys((run, other), Progress(40, "old")))
+        assert await bench.settle(Succeed(job=run, progress=Progress(note="new\0")), Succeed(job=other)) == [True, True]
+        last, kept = [(job.progress, job.progress_note) for job in (await bench.get(run), await bench.get(other))]
+        if last == kept:
+            raise Undeclared("Succeed.progress")
+        assert (last, kept) == ((None, "new\ufffd"), (40, "old"))
 
     @job_scenario("J-042", "a fetched job that is not started returns soon")
     async def test_j042_short_lease(self, bench: Bench) -> None:

@@ -76,6 +76,9 @@ function outcomes.Succeed(job, done)
     Results:put_dated(job.id, { task = job.task, value = done.result.value, expires_at = expires_at }, expires_at)
     job.has_result = true
   end
+  if done.progress then
+    job.progress, job.progress_note = done.progress.percent, done.progress.note
+  end
   if done.completed then
     complete_claim(job, done.completed)
   end
