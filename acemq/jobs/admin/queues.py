@@ -1,16 +1,19 @@
 """Changes of queues, circuit breakers and waiting jobs. The store audits each change."""
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from typing import cast
 
 import msgspec
 
 from acemq._util.checks import check_count
+from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration
-from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, StaleRevisionError, UnknownQueueError
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
-from acemq.jobs.stores import GroupControls
+from acemq.jobs.stores import GroupControls, JobStore, QueueCreator
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.breaker_aliases import follow_operators
 from acemq.jobs.tasks.records import encode_edit
@@ -19,7 +22,7 @@ from acemq.jobs.values import Actor, BreakerState, GroupView, JobEdit, QueueView
 
 
 class Queues:
-    """`Jobs.queues`. The first job or worker creates a queue; other names raise `UnknownQueueError`."""
+    """`Jobs.queues`. A change raises `UnknownQueueError` unless a job, a worker or one of these tasks has the queue."""
 
     def __init__(self, runtime: JobRuntime) -> None:
         self._runtime = runtime
@@ -31,22 +34,29 @@ class Queues:
     async def pause(self, name: str, *, by: str | Actor, note: str = "") -> bool:
         """Start no more jobs of the queue, while running ones continue. Returns `False` if it was paused already."""
         checked = check_job_name("queue", name), actor_of(by), check_note(note)
-        return await (await self._runtime.opened()).pause(*checked)
+        return await self._change(name, partial((await self._runtime.opened()).pause, *checked))
 
     async def resume(self, name: str, *, by: str | Actor) -> bool:
         """End a pause. Returns `False` if the queue was not paused."""
         checked = check_job_name("queue", name), actor_of(by)
-        return await (await self._runtime.opened()).resume(*checked)
+        return await self._change(name, partial((await self._runtime.opened()).resume, *checked))
 
-    async def cap(self, name: str, most: int | None, *, revision: int, by: str | Actor) -> int:
+    async def cap(self, name: str, most: int | None, *, revision: int | None = None, by: str | Actor = "code") -> int:
         """Let all workers together run at most so many jobs of the queue. `None` removes the cap.
 
-        Returns the new revision. Raises `StaleRevisionError` unless `revision` is the one that `all()` shows.
+        Returns the queue's revision. With the `revision` that `all()` has shown, it raises `StaleRevisionError` if the
+        cap has changed since. Without it, a cap that the queue has already changes nothing.
         """
         if most is not None:
             check_count("most", most, least=0)
-        checked = check_job_name("queue", name), most, check_count("revision", revision), actor_of(by)
-        return await (await self._runtime.opened()).cap(*checked)
+        if revision is not None:
+            check_count("revision", revision)
+        check_job_name("queue", name)
+        actor = actor_of(by)
+        store = await self._runtime.opened()
+        if revision is None:
+            return await self._change(name, partial(_set_cap, store, name, most, actor))
+        return await self._change(name, partial(store.cap, name, most, revision, actor))
 
     async def cap_groups(self, name: str, most: int | None, *, by: str | Actor = "code") -> bool:
         """Let all workers together run at most so many jobs of each group of the queue. `None` removes the cap.
@@ -56,7 +66,7 @@ class Queues:
         if most is not None:
             check_count("most", most)
         checked = check_job_name("queue", name), most, actor_of(by)
-        return await (await self._with_groups("cap_groups()")).cap_groups(*checked)
+        return await self._change(name, partial((await self._with_groups("cap_groups()")).cap_groups, *checked))
 
     async def groups(self, name: str, most: int = 10) -> list[GroupView]:
         """Return at most 200 groups of the queue: those with the most unfinished jobs, the largest first."""
@@ -72,11 +82,10 @@ class Queues:
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
 
-        Returns `False` if the queue had this rate already. Starts before its first limit do not count. To limit a new
-        queue before any job runs, open its worker with `concurrency=0`, and `resize()` it afterwards.
+        Returns `False` if the queue had this rate already. Starts before its first limit do not count.
         """
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
-        return await (await self._runtime.opened()).limit(*checked)
+        return await self._change(name, partial((await self._runtime.opened()).limit, *checked))
 
     async def keep(self, name: str, *, done: Duration | None, dead: Duration | None, by: str | Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.
@@ -87,7 +96,31 @@ class Queues:
         dead = optional_duration("dead", dead)
         Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
-        await (await self._runtime.opened()).keep(*checked)
+        await self._change(name, partial((await self._runtime.opened()).keep, *checked))
+
+    async def _change[T](self, name: str, change: Callable[[], Awaitable[T]]) -> T:
+        """A program may set up the queue of its task before the first worker has created it."""
+        try:
+            return await change()
+        except UnknownQueueError:
+            store = await self._runtime.opened()
+            is_declared = any(task.defaults.queue == name for task in self._runtime.tasks.values())
+            if not (is_declared and implements(store, QueueCreator)):
+                raise
+            await store.create_queue(name)
+        return await change()
+
+
+async def _set_cap(store: JobStore, name: str, most: int | None, actor: Actor) -> int:
+    """Set a cap at the current revision. All processes of a service may do so at once when they start."""
+    while True:
+        queue = next((each for each in await store.queues() if each.name == name), None)
+        if queue is None:
+            raise UnknownQueueError(name)
+        if queue.cap == most:
+            return queue.revision
+        with suppress(StaleRevisionError):
+            return await store.cap(name, most, queue.revision, actor)
 
 
 class Breakers:

@@ -435,6 +435,14 @@ class ActRecorder(Protocol):
         ...
 
 
+class QueueCreator(Protocol):
+    """An optional method. Without it, a program can set the limits of a queue only after its first job or worker."""
+
+    async def create_queue(self, name: str) -> None:
+        """Create a queue as its first worker does, unless it exists. Safe from many processes at once."""
+        ...
+
+
 class LiveWorkerReader(Protocol):
     """An optional method. Without it, `acemq overview` takes a worker as live for 60 s after its last heartbeat."""
 

@@ -1,11 +1,12 @@
 """What operators read and change through `Jobs`."""
 
+import asyncio
 from datetime import date, timedelta
 
 import pytest
 
 from acemq import FatalError, JobRefusedError, StaleRevisionError, UnknownQueueError, UnknownTaskError
-from acemq.jobs import Actor, Count, JobFilter, Lag, Place, Retention
+from acemq.jobs import Actor, Count, JobFilter, Lag, Place, Rate, Retention
 
 DAY = date(2027, 1, 1)
 
@@ -137,3 +138,29 @@ async def test_a_worker_deletes_all_expired_jobs_soon_after_its_start(sim, send)
     await sim.advance(75)
     counts = {place: (await sim.jobs.read.count(place)).value for place in Place}
     assert counts == {"active": 1, "archive": 0, "dead": 1}
+
+
+async def test_a_program_sets_up_the_queue_of_its_task_before_any_job_or_worker(sim):
+    queues = sim.jobs.queues
+    changes = {
+        "limit": lambda name: queues.limit(name, Rate(5, per=1)),
+        "cap": lambda name: queues.cap(name, 2),
+        "cap_groups": lambda name: queues.cap_groups(name, 1),
+        "pause": lambda name: queues.pause(name, by="amy"),
+        "keep": lambda name: queues.keep(name, done=60, dead=None, by="amy"),
+    }
+    for name, change in changes.items():
+        with pytest.raises(UnknownQueueError):
+            await change(name)
+        sim.jobs.task(name, queue=name)(lambda: None)
+        await change(name)
+    assert sorted(each.name for each in await queues.all()) == sorted(changes)
+    assert sorted(each.action for each in (await sim.jobs.audit.page()).rows) == sorted(changes)
+
+
+async def test_processes_set_the_same_cap_at_once_without_a_revision(sim, send):
+    assert await asyncio.gather(*(sim.jobs.queues.cap("default", 2) for _ in range(3))) == [2, 2, 2]
+    assert [(each.action, each.by) for each in (await sim.jobs.audit.page()).rows] == [("cap", "code")]
+    with pytest.raises(StaleRevisionError):
+        await sim.jobs.queues.cap("default", 2, revision=1)
+    assert await sim.jobs.queues.cap("default", None) == 3

@@ -111,6 +111,9 @@ class Controls:
         self._data.changes.notify((queue,))
         return True
 
+    async def create_queue(self, name: str) -> None:
+        self._data.active.queue(name)
+
     def _queue(self, name: str) -> JobQueueRow:
         queue = self._data.active.queues.get(name)
         if queue is None:

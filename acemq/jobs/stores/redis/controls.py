@@ -47,6 +47,9 @@ class RedisJobControls(RedisJobReading):
 
     # Queues and circuit breakers
 
+    async def create_queue(self, name: str) -> None:
+        await self._runner.step("create_queue", queue=name)
+
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
         return bool(await self._runner.step("pause", queue=queue, actor=actor, detail=note or None))
 

@@ -191,5 +191,8 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
     async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
         await self._runner.run(lambda tx: write_audit(tx, actor, action, target, **details_of(acted, detail)))
 
+    async def create_queue(self, name: str) -> None:
+        await self._runner.run(lambda tx: tx.insert_missing(tx.tables.queues, [{"name": name}]))
+
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
         await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))

@@ -2,12 +2,13 @@
 
 import asyncio
 from collections import Counter
+from typing import cast
 
 import pytest
 
 from acemq._util.inspection import implements
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.jobs.stores import ActRecorder, JobStore
+from acemq.jobs.stores import ActRecorder, JobStore, QueueCreator
 from acemq.jobs.values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
@@ -111,6 +112,15 @@ class ControlScenarios(JobStoreHooks):
         assert (view.paused_since, view.paused_by, view.note) == (START, "amy", "repairs")
         assert await bench.store.resume("q", OPERATOR)
         assert not await bench.store.resume("q", OPERATOR)
+
+    @job_scenario("J-128", "a queue is created before its first job, if the store has `create_queue`")
+    async def test_j128_create_queue(self, bench: Bench) -> None:
+        if not implements(creator := bench.store, QueueCreator):
+            raise Undeclared("create_queue")
+        await bench.at_once(bench.many, lambda store, _: cast("QueueCreator", store).create_queue("new"))
+        assert await bench.store.cap("new", 3, 1, OPERATOR) == 2
+        await creator.create_queue("new")
+        assert [(each.name, each.cap, each.revision) for each in await bench.store.queues()] == [("new", 3, 2)]
 
     @job_scenario("J-067", "controls at once on a queue that was just used first")
     async def test_j067_at_once(self, bench: Bench) -> None:

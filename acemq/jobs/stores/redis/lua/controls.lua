@@ -1,5 +1,9 @@
 -- What operators change.
 
+function steps.create_queue(request)
+  ensure_queue(request.queue)
+end
+
 -- Define a step that changes a queue. It is audited unless it returns false.
 local function queue_step(action, change)
   steps[action] = function(request)
