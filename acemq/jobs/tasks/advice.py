@@ -78,6 +78,7 @@ JOBS_METHODS: dict[tuple[str, ...], str] = {
     ("control", "revoke"): "to cancel a job, write `await handle.cancel()`, or `await jobs.cancel(id, by='name')`",
     ("AsyncResult", "result"): _READ_RESULT,
     ("enqueue", "send_task"): TO_ENQUEUE,
+    ("worker",): "to run jobs, write `async with jobs.work('default'):`",
     ("actor",): "write @jobs.task('name')",
 }
 

@@ -28,6 +28,7 @@ def add(a: int, b: int) -> int:
         ("app.task", "app.jobs()"),
         ("app.jobs(concurrency=1)", "app.work("),
         ("jobs.conf", "jobs.schedule("),
+        ("jobs.worker", "jobs.work("),
         ("jobs.control", "handle.cancel()"),
         ("jobs.task('a', retries=3)", "retry=acemq.RetryPolicy"),
         ("jobs.task('a', autoretry_for=[OSError])", "classify="),
