@@ -191,6 +191,15 @@ async def test_a_filter_that_holds_too_many_stops_the_run_and_keeps_the_order(mq
     assert await left(mq, dead) == list(range(1, 21))
 
 
+@pytest.mark.parametrize("read", [lambda message: message.payload["customer"], lambda message: message.payload.id])
+async def test_a_filter_that_expects_a_decoded_payload_is_told_how_to_decode_it(
+    mq: AceMQ, dead: str, read: Any
+) -> None:
+    await bury(mq, dead, "a")
+    with pytest.raises((TypeError, AttributeError), match=r"json\.loads\(message\.payload\)"):
+        await mq.replay(dead).where(read).run()
+
+
 async def test_a_filter_that_raises_stops_the_run_with_everything_given_back(
     mq: AceMQ, dead: str, diagnostics: list[Diagnostic]
 ) -> None:
