@@ -136,7 +136,7 @@ class Database(ABC):
             if self.dialect.name != "sqlite":
                 connection.rollback()  # otherwise the new transaction would see the old snapshot
             version = schema.create(connection, self.dialect, self.tables, self.statements)
-        schema.check(version, self.dialect, self.tables, self.address.endpoint)
+        schema.check(connection, version, self.dialect, self.tables, self.address.endpoint)
         if self.dialect.kind == "mysql":
             self._home_schema = connection.engine.url.database
         elif self.dialect.kind == "postgresql" and not self.tables.schema:

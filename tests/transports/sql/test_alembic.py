@@ -46,6 +46,16 @@ async def test_what_is_made_of_them_is_used(url: str) -> None:
         assert [pulled.payload for pulled in await mq.pull_many("q", int)] == [1, 2]
 
 
+async def test_tables_without_their_first_rows_are_not_called_missing(url: str) -> None:
+    metadata, engine = sa.MetaData(), engine_for(url)
+    tables(metadata, url.partition(":")[0])
+    async with engine.begin() as connection:
+        await connection.run_sync(metadata.create_all)
+    await engine.dispose()
+    with pytest.raises(acemq.AcemqError, match=r"exist, but .*acemq_meta.* lacks its first rows.*acemq tables create"):
+        await acemq.connect(f"{url.partition('?')[0]}?create_schema=false")
+
+
 def test_a_database_that_there_is_not_is_named() -> None:
     with pytest.raises(ConfigurationError, match="database='oracle' must be one of"):
         tables(sa.MetaData(), "oracle")

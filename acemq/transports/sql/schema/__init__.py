@@ -84,7 +84,7 @@ def _foreign_table(table: str) -> SchemaMissing:
     )
 
 
-def check(version: int, dialect: Dialect, tables: TableNames, where: str) -> None:
+def check(connection: sa.Connection, version: int, dialect: Dialect, tables: TableNames, where: str) -> None:
     """Refuse tables that are missing, older than this code, or more than a version newer."""
     if VERSION <= version <= VERSION + 1:
         return
@@ -93,6 +93,11 @@ def check(version: int, dialect: Dialect, tables: TableNames, where: str) -> Non
         raise SchemaMissing(
             f"the tables in {where} ({meta}) are of version {version}, and this acemq knows {VERSION} and "
             f"{VERSION + 1}: upgrade acemq"
+        )
+    if version == 0 and _has_all_tables(connection, dialect, tables):
+        raise SchemaMissing(
+            f"the tables of acemq in {where} exist, but {meta} lacks its first rows, as after a migration that Alembic "
+            "has generated. Run `acemq tables create`, which adds only these rows"
         )
     what = f"are of version {version}, and {VERSION} is wanted" if version else "are missing"
     raise SchemaMissing(
