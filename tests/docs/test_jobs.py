@@ -31,18 +31,16 @@ async def test_a_checkout_sends_its_receipt_later(snippet, clients):
     assert clients.calls == [("mail", "amy@example.org", "Your receipt for order 7")]
 
 
-async def test_a_burst_of_changes_is_indexed_once(snippet, clients):
+async def test_changes_share_a_job_and_cannot_put_it_off(snippet, clients):
     module = snippet("jobs/enqueue_options.py")
     async with JobsHarness(module.jobs) as h:
-        for _ in range(3):
+        for _ in range(6):
             await module.product_changed(7)
             await h.advance(20)
-        assert clients.calls == []
-        await h.advance(10)
-        assert clients.calls == [("index", 7)]
+        assert clients.calls == [("index", 7)] * 3
         await module.index_all([1, 2])
         await h.run_until_idle()
-    assert sorted(clients.calls[1:]) == [("index", 1), ("index", 2)]
+    assert sorted(clients.calls[3:]) == [("index", 1), ("index", 2)]
 
 
 @pytest.mark.full

@@ -93,7 +93,7 @@ TASK_METHODS: dict[tuple[str, ...], str] = {
     ),
     ("apply", "run", "call_local"): "to run it here, call it as a function: task(…)",
     ("AsyncResult",): _READ_RESULT,
-    ("retry",): "raise the error, or `return acemq.Ack.retry(error, delay=60)`",
+    ("retry",): "raise the error, or `raise acemq.ThrottledError(retry_after=60)`",
 }
 
 HANDLE_METHODS: dict[tuple[str, ...], str] = {

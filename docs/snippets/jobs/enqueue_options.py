@@ -11,8 +11,8 @@ async def index(product_id: int) -> None:
 
 
 async def product_changed(product_id: int) -> None:
-    # Debounce: a burst of changes runs one job, 30 s after the last change.
-    once = Dedupe(str(product_id), until=Until.STARTED, replace=True)
+    # Debounce: all changes within 30 s of the first one share a job.
+    once = Dedupe(str(product_id), until=Until.STARTED)
     await index.options(dedupe=once, delay=30).enqueue(product_id)
 
 

@@ -77,7 +77,7 @@ class Failure(msgspec.Struct, frozen=True):
 
     @staticmethod
     def throttled(retry_after: Duration) -> Failure:
-        """Retried exactly then, also beyond the longest wait of the policy."""
+        """Treat the error as a `ThrottledError`: the job waits at least so long."""
         return Failure("throttled", retry_after)
 
 
