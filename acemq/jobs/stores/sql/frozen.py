@@ -16,7 +16,7 @@ from acemq._drivers.sql.idle_limit import IDLE_SECONDS, idle_setting
 log = logging.getLogger("acemq")
 
 _OWN_NAME = "acemq job store (own transaction)"
-LIMITS = tuple(f"{name} = '{value}'" for name, value in (idle_setting() | {"application_name": _OWN_NAME}).items())
+LIMITS = idle_setting() | {"application_name": _OWN_NAME}
 """Settings of PostgreSQL under which a transaction may be ended. A caller's transaction must never have them."""
 OWN_SETTINGS = {"application_name": _OWN_NAME, "enable_seqscan": "off", "jit": "off"}
 """These settings are made with the idle limit.

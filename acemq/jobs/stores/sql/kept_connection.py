@@ -15,13 +15,17 @@ from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
 from acemq.jobs.stores.sql.frozen import LIMITS
 from acemq.jobs.stores.sql.rows import Row
 
-_PLANNING = ("enable_seqscan = off", "enable_bitmapscan = off", "plan_cache_mode = force_generic_plan", "jit = off")
+_PLANNING = {"enable_seqscan": "off", "enable_bitmapscan": "off", "plan_cache_mode": "force_generic_plan", "jit": "off"}
 """Makes plans independent of statistics. One that was made for an empty table would read all of it after a burst."""
 
-_OF_SESSION = (*_PLANNING, *LIMITS, "default_transaction_isolation = 'read committed'")
-_FOR_SESSION = "; ".join(f"SET {each}" for each in _OF_SESSION)
-_RESET = "; ".join(f"RESET {each.split()[0]}" for each in _OF_SESSION)
-_FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", *_PLANNING, *LIMITS))
+_OF_SESSION = {**_PLANNING, **LIMITS, "default_transaction_isolation": "read committed"}
+_FOR_SESSION = "; ".join(f"SET {name} = '{value}'" for name, value in _OF_SESSION.items())
+_RESET = "; ".join(f"RESET {name}" for name in _OF_SESSION)
+_BEGIN = "BEGIN ISOLATION LEVEL READ COMMITTED"
+_FOR_TRANSACTION = "SELECT " + ", ".join(
+    f"set_config('{name}', '{value}', true)" for name, value in (_PLANNING | LIMITS).items()
+)
+"""A pipeline takes no text with several statements."""
 
 
 class KeptDriverConnection:
@@ -73,26 +77,40 @@ class KeptDriverConnection:
                 await self._connect()
             if self._keeps:
                 return await self._query(statement, *values)
-            await self._execute(_FOR_TRANSACTION)
-            rows = await self._query(statement, *values)
+            rows = await self._query_in_transaction(statement, values)
         except BaseException:
             await self.close()
             raise
-        await self._return_after("COMMIT")
+        await self._return_to_pool()
         return rows
+
+    async def _query_in_transaction(self, statement: str, values: Sequence[Any]) -> list[Row]:
+        """psycopg sends the whole transaction in one round trip. asyncpg has no pipeline."""
+        if not self._is_psycopg:
+            await self._execute(f"{_BEGIN}; {_FOR_TRANSACTION}")
+            rows = await self._query(statement, *values)
+            await self._execute("COMMIT")
+            return rows
+        async with self._driver.pipeline():
+            await self._execute(_BEGIN)
+            await self._execute(_FOR_TRANSACTION)
+            cursor = await _send_psycopg(self._driver, statement, values)
+            await self._execute("COMMIT")
+        return cast("list[Row]", await cursor.fetchall())
 
     async def _give_back(self) -> bool:
         async with self._lock:
-            if has_one := self._connection is not None:
-                await self._return_after(_RESET)
-            return has_one
+            if self._connection is None:
+                return False
+            try:
+                await self._execute(_RESET)
+            except BaseException:
+                await self.close()
+                raise
+            await self._return_to_pool()
+            return True
 
-    async def _return_after(self, commands: str) -> None:
-        try:
-            await self._execute(commands)
-        except BaseException:
-            await self.close()
-            raise
+    async def _return_to_pool(self) -> None:
         connection, self._connection, self._driver = self._connection, None, None
         assert connection is not None
         await connection.close()
@@ -122,10 +140,15 @@ class KeptDriverConnection:
 
 
 async def _query_psycopg(driver: Any, statement: str, *values: Any) -> list[Row]:
+    cursor = await _send_psycopg(driver, statement, values)
+    return cast("list[Row]", await cursor.fetchall())
+
+
+async def _send_psycopg(driver: Any, statement: str, values: Sequence[Any]) -> Any:
     psycopg = import_module("psycopg")
     cursor = psycopg.AsyncRawCursor(driver, row_factory=psycopg.rows.dict_row)
     await cursor.execute(statement, [_array(each) if type(each) in (list, tuple) else each for each in values])
-    return cast("list[Row]", await cursor.fetchall())
+    return cursor
 
 
 def _array(items: Sequence[str | int]) -> str:

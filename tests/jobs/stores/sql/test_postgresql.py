@@ -10,6 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
+from acemq.jobs.stores.sql.database import JobDatabase
+from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection
 from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.values import Dedupe, EncodedResult, KeptResult, Succeed, Until
@@ -203,3 +205,15 @@ async def test_the_pool_of_the_application_keeps_its_settings_and_its_rollbacks(
     await use_connections(size)
     await engine.dispose()
     assert execute(postgres_url, "SELECT n FROM undone") == []
+
+
+async def test_a_borrowed_connection_has_its_settings_for_one_statement_and_raises_its_error(engine):
+    """psycopg sends the commit before it knows of the error, and reports that as aborted, too."""
+    borrowing = KeptDriverConnection(JobDatabase(engine, "power", is_own=False), keeps=False)
+    (own,) = await borrowing.fetch(SETTINGS)
+    with pytest.raises((asyncpg.DivisionByZeroError, psycopg.errors.DivisionByZero)):
+        await borrowing.fetch("SELECT 1 / 0")
+    assert [dict(row) for row in await borrowing.fetch(SETTINGS)] == [dict(own)]
+    assert own["string_agg"].startswith("off off ")
+    async with engine.connect() as connection:
+        assert await connection.scalar(sa.text(SETTINGS)) == "on on 0 auto"
