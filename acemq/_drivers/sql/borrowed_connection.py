@@ -132,7 +132,8 @@ def _awaited(result: Any) -> Any:
 
 def _run_on(cursor: Any, text: str, values: Any, many: bool) -> _Result:
     _awaited((cursor.executemany if many else cursor.execute)(text, values))
-    return cursor.description, cursor.rowcount, () if cursor.description is None else _awaited(cursor.fetchall())
+    columns = cursor.description  # psycopg builds it anew at each read.
+    return columns, cursor.rowcount, () if columns is None else _awaited(cursor.fetchall())
 
 
 def _run_psycopg(connection: Any, *statement: Any) -> _Result:

@@ -130,7 +130,8 @@ class DjangoJobDatabase:
             if (found := reading.find(tx, job_id)) is None:
                 return None
             place, row, result = found
-            return History(to_record(place, row), reading.attempts(tx, job_id), result, to_time(tx.now))
+            attempts = reading.attempts(tx, job_id) if row["has_attempts"] else []
+            return History(to_record(place, row), attempts, result, to_time(tx.now))
 
     def waiting_tasks(self, queues: Sequence[str]) -> set[str]:
         """Return the tasks of the jobs that wait in these queues."""

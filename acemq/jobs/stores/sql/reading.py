@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import cache, lru_cache
+from typing import Any
 
 import sqlalchemy as sa
 from msgspec.structs import replace
@@ -20,7 +21,6 @@ from acemq.jobs.stores.sql.rows import (
     STATES,
     WAITING,
     Row,
-    Values,
     maybe_time,
     to_record,
     to_time,
@@ -56,24 +56,31 @@ def get_each(tx: JobTransaction, ids: Sequence[str]) -> list[JobRecord | None]:
 
 def find(tx: JobTransaction, job_id: str) -> tuple[Place, Row, TaskResult | None] | None:
     """Return the place, the row and the kept result of a job. One statement sees a job that moves exactly once."""
-    (found,) = tx.all(_select_job(tx.tables), {"job": job_id})
-    parts: defaultdict[str, Values] = defaultdict(dict)
-    for label, value in found.items():
-        part, _, column = label.partition("_")
-        parts[part][column] = value
-    result = parts["result"]["job_id"] and to_result(tx, parts["result"])
-    return next(((place, parts[place], result) for place in Place if parts[place]["id"] is not None), None)
+    (row,) = tx.all(_select_job(tx.tables), {"job": job_id})
+    if row["place"] is None:
+        return None
+    result = {column.name: row[f"result_{column.name}"] for column in tx.tables.results.c}
+    return Place(row["place"]), row, result["job_id"] and to_result(tx, result)
 
 
 @lru_cache(maxsize=8)
 def _select_job(tables: JobTables) -> sa.Executable:
+    """A job is in one place, so the columns of one name are merged. A driver describes each column at each call."""
     asked = sa.select(sa.bindparam("job", type_=sa.Text).label("job"), clock_of(tables)).subquery()
     joined: sa.FromClause = asked
-    columns = [asked.c.clock]
-    for part, table in (*tables.places.items(), ("result", tables.results)):
-        joined = joined.outerjoin(table, table.primary_key.columns[0] == asked.c.job)
-        columns += [column.label(f"{part}_{column.name}") for column in table.c]
-    return sa.select(*columns).select_from(joined)
+    by_name = defaultdict[str, list[sa.ColumnElement[Any]]](list)
+    for table in tables.places.values():
+        joined = joined.outerjoin(table, table.c.id == asked.c.job)
+        for column in table.c:
+            by_name[column.name].append(column)
+    places = [(table.c.id.is_not(None), sa.literal_column(f"'{place}'")) for place, table in tables.places.items()]
+    return sa.select(
+        asked.c.clock,
+        sa.case(*places).label("place"),
+        sa.exists().where(tables.attempts.c.job_id == asked.c.job).label("has_attempts"),
+        *((sa.func.coalesce(*each) if len(each) > 1 else each[0]).label(name) for name, each in by_name.items()),
+        *(column.label(f"result_{column.name}") for column in tables.results.c),
+    ).select_from(joined.outerjoin(tables.results, tables.results.c.job_id == asked.c.job))
 
 
 def state(tx: JobTransaction, job_id: str) -> JobState | None:

@@ -115,12 +115,12 @@ class Enqueueing(WithHarness):
         assert all(getattr(backend, f"supports_{each}") for each in ("defer", "async_task", "get_result", "priority"))
         assert backend.check() == []
 
-    def test_a_result_is_read_with_two_statements(self):
+    def test_a_result_without_attempts_is_read_with_one_statement(self):
         result, real = echo.enqueue(1), _Borrowed.execute
         for status in ("READY", "SUCCESSFUL"):
             with mock.patch.object(_Borrowed, "execute", autospec=True, side_effect=real) as statements:
                 assert echo.get_result(result.id).status == status
-            assert statements.call_count == 2
+            assert statements.call_count == 1
             self.harness.run()
 
     def test_a_result_is_ready_and_nothing_runs(self):
