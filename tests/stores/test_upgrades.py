@@ -1,7 +1,10 @@
 """A table of claims from 0.7 gets its new column and index, while other processes use it."""
 
 import asyncio
+from contextlib import asynccontextmanager, nullcontext
 from datetime import timedelta
+from itertools import count
+from types import SimpleNamespace
 from uuid import uuid4
 
 import pytest
@@ -12,7 +15,7 @@ from alembic.operations import Operations
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
-from acemq._drivers.sql import upgrades
+from acemq._drivers.sql import upgrade_waits, upgrades
 from acemq.stores.sql.tables import claims_table
 from tests.pooler import pooler_of
 from tests.waiting import until, until_async
@@ -106,6 +109,97 @@ async def test_it_gives_up_on_a_transaction_that_never_ends(place, store):
             await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
 
 
+@asynccontextmanager
+async def overlapping_handlers(place, seconds):
+    """Let three handlers take turns, so that one of them always has two thirds of its time before it."""
+
+    async def handle():
+        while not stopped.is_set():
+            async with place.engine.begin() as connection:
+                await connection.execute(sa.text(OLD_CLAIM), {"key": uuid4().hex})
+                await asyncio.sleep(seconds)
+
+    stopped = asyncio.Event()
+    async with asyncio.TaskGroup() as handlers:
+        for _ in range(3):
+            handlers.create_task(handle())
+            await asyncio.sleep(seconds / 3)
+        yield
+        stopped.set()
+
+
+@pytest.fixture
+def waits(monkeypatch):
+    """The seconds for which each change was allowed to wait."""
+    seen, apply = [], upgrades._apply
+    monkeypatch.setattr(upgrades, "_apply", lambda *given: (seen.append(given[-1]), apply(*given)))
+    return seen
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+async def test_it_gets_the_table_beside_handlers_that_take_seconds(place, store, caplog):
+    async with overlapping_handlers(place, 2.4), place.engine.connect() as connection:
+        assert await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=12)
+    assert "holds up new transactions" in caplog.text
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+async def test_beside_a_backup_each_wait_is_short_and_its_session_is_named(place, store, caplog, waits):
+    async with place.engine.begin() as backup, place.engine.connect() as connection:
+        await backup.execute(sa.text("SELECT * FROM acemq_idempotency"))
+        own_id = "CONNECTION_ID()" if place.name == "mariadb" else "pg_backend_pid()"
+        session = f" {await backup.scalar(sa.text(f'SELECT {own_id}'))} of "
+        async with overlapping_handlers(place, 0.3):
+            with pytest.raises(StoreUnavailableError, match=f"keep it in use: .*{session}"):
+                await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=2)
+    assert (waits, session in caplog.text) == ([1, 1], True)
+
+
+@pytest.mark.parametrize(("statement_timeout", "long_wait"), [(0, 30), (10, 9)])
+def test_long_waits_are_few_and_fit_the_time_limit(monkeypatch, statement_timeout, long_wait):
+    monkeypatch.setattr(upgrade_waits, "time", SimpleNamespace(monotonic=count(step=20).__next__))
+    table = claims_table("claims", sa.MetaData())
+    waits = upgrade_waits.UpgradeWaits(sa.create_mock_engine("postgresql://", print), table, nullcontext)
+    waits.open_transactions = lambda: {uuid4().hex: "a handler"}
+    waits.statement_timeout = lambda: statement_timeout
+    seen = []
+    for _ in range(6):
+        seen.append(waits.seconds_for_next_try())
+        waits.note_failed_try(seen[-1])
+    assert seen == [1, long_wait, long_wait, long_wait, 1, 1]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_a_user_who_cannot_see_transactions_upgrades_a_free_table_and_is_told_the_privilege(place, store):
+    url = place.engine.url.set(username=f"u{uuid4().hex[:12]}", password="secret")
+    for host in ("localhost", "127.0.0.1"):
+        await place.execute(f"CREATE USER {url.username}@'{host}' IDENTIFIED BY 'secret'")
+        await place.execute(f"GRANT ALL ON {url.database}.* TO {url.username}@'{host}'")
+    engine = create_async_engine(url, connect_args={"allow_public_key_retrieval": True}, poolclass=sa.NullPool)
+    async with place.engine.begin() as slow, engine.connect() as connection:
+        await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
+        with pytest.raises(StoreUnavailableError, match="privilege PROCESS"):
+            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+    assert await DbIdempotencyStore(engine).create()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_the_log_and_the_error_name_a_report_that_the_index_waits_for(place, store, caplog):
+    await place.execute(f"ALTER DATABASE {place.engine.url.database} SET statement_timeout = '2s'")
+    limited = create_async_engine(place.engine.url, poolclass=sa.NullPool)
+    async with place.engine.connect() as report:
+        await report.execution_options(isolation_level="REPEATABLE READ")
+        session = f"process {await report.scalar(sa.text('SELECT pg_backend_pid()'))} of role"
+        with pytest.raises(StoreUnavailableError, match=f"statement_timeout of 2 s.*{session}"):
+            await DbIdempotencyStore(limited).create()
+    assert f"waits for older transactions: {session}" in caplog.text
+    assert await DbIdempotencyStore(limited).create()
+
+
 @pytest.mark.parametrize("place", ["postgresql"], indirect=True)
 async def test_it_names_a_session_that_changes_the_table_and_gives_up_on_it(place, store, caplog):
     async with place.engine.begin() as other, place.engine.connect() as connection:
@@ -149,14 +243,28 @@ async def test_an_index_whose_build_was_cut_short_is_built_again(place, store):
     assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(0,)]
 
 
-@pytest.mark.parametrize("place", SERVERS, indirect=True)
-async def test_the_copies_of_tenants_are_upgraded_too(place, store):
-    tenant = f"{place.engine.url.database}_Tenant"
+async def create_copy(place):
+    schema = f"{place.engine.url.database}_Tenant"
     async with place.engine.begin() as connection:
-        await connection.execute(sa.schema.CreateSchema(tenant))
-    await create_old_table(place, tenant)
-    await store.create()
-    await DbIdempotencyStore(place.engine, schema=tenant).check()
+        await connection.execute(sa.schema.CreateSchema(schema))
+    await create_old_table(place, schema)
+    return DbIdempotencyStore(place.engine, schema=schema)
+
+
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_the_copies_of_tenants_are_upgraded_too(place, store):
+    copy = await create_copy(place)
+    assert await store.create()
+    assert not await copy.create()
+
+
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+async def test_another_database_of_the_server_is_upgraded_only_if_it_is_named(place, store):
+    other = await create_copy(place)
+    assert await store.create()
+    with pytest.raises(TopologyError, match="needs an upgrade"):
+        await other.check()
+    assert await other.create()
 
 
 async def test_alembic_generates_the_same_change(place, store):

@@ -1,8 +1,8 @@
 """Adds the columns and indexes of a newer version to tables that other processes are using.
 
 A change of a table waits for the open transactions on it, and all later statements wait behind the change. So each try
-waits for a second at most, and then pauses. Each statement commits by itself, and the next is chosen from what the
-database has then. So an upgrade can be killed and repeated, and several can run at once.
+waits only as long as `upgrade_waits` allows, and then pauses. Each statement commits by itself, and the next is chosen
+from what the database has then. So an upgrade can be killed and repeated, and several can run at once.
 
     database     column                      index
     PostgreSQL   under `lock_timeout`        built concurrently; one that a kill has left invalid is built again
@@ -15,6 +15,7 @@ import random
 from collections import defaultdict
 from collections.abc import Collection, Generator, Iterable
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from functools import partial
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
@@ -22,13 +23,12 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.schema import CreateColumn, CreateIndex
 from sqlalchemy.util import await_only
 
-from acemq.errors import StoreUnavailableError
-
 from .borrowed_connection import is_borrowed
 from .dialects import DatabaseKind, ErrorKind, find_dialect
 from .errors import error_code
 from .isolation import begin_at
 from .statements import decode_text
+from .upgrade_waits import SHORT_WAIT_SECONDS, UpgradeWaits
 
 log = logging.getLogger("acemq")
 
@@ -39,6 +39,7 @@ _DONE_BY_ANOTHER = ("42701", "42P07", "42704", "XX000", "1060", "1061", "1")
 
 XX000 is "tuple concurrently updated": a build releases its lock before it commits that its index is valid."""
 _MAX_RACES = 5
+_CANCELLED = "57014"
 _IS_ADDED = "acemq_is_added"
 
 
@@ -87,11 +88,7 @@ _IN_SCHEMA: dict[DatabaseKind, str] = {
     "mysql": "table_schema = COALESCE(:schema, DATABASE())",
     "postgresql": "COALESCE(nspname = :schema, pg_table_is_visible(t.oid))",
 }
-_IN_ANY_SCHEMA: dict[DatabaseKind, str] = {
-    "sqlite": "",
-    "mysql": "true",
-    "postgresql": "relkind IN ('r', 'p') AND has_table_privilege(t.oid, 'INSERT')",
-}
+_IN_ANY_SCHEMA = "relkind IN ('r', 'p') AND has_table_privilege(t.oid, 'INSERT')"
 
 
 def find_parts(connection: sa.Connection, names: Collection[str], schema: str | None) -> list[TablePart]:
@@ -131,10 +128,15 @@ def upgrade(connection: sa.Connection, tables: Iterable[sa.Table], *, tries: int
 
 
 def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
-    """Upgrade the tables of this name in all schemas, or on MySQL in all databases, as tenants have them."""
+    """Upgrade the tables of this name in all schemas of a PostgreSQL database, as tenants have them.
+
+    On MySQL, a schema is another database, which may belong to another environment.
+    """
+    if _kind_of(connection) != "postgresql":
+        return False
     by_schema = defaultdict[str, set[str]](set)
     with _short_transaction(connection):
-        for part in _read_parts(connection, [table.name], _IN_ANY_SCHEMA[_kind_of(connection)], None):
+        for part in _read_parts(connection, [table.name], _IN_ANY_SCHEMA, None):
             by_schema[part.schema].add(part.name)
     is_changed = False
     for schema in sorted(schema for schema, names in by_schema.items() if lacking_parts(table, names)):
@@ -150,38 +152,48 @@ def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
 
 
 def _upgrade_table(connection: sa.Connection, table: sa.Table, tries: int) -> None:
+    waits = UpgradeWaits(connection, table, partial(_short_transaction, connection))
+    name = connection.dialect.identifier_preparer.format_table(table)
     races = 0
     awaited: int | None = None
-    while (statement := _next_statement(connection, table)) is not None:
-        if isinstance(statement, _OtherSession):
-            if statement.pid != awaited:
-                awaited = statement.pid
+    has_told_of_build = False
+    while (change := _next_change(connection, table)) is not None:
+        if isinstance(change, _OtherSession):
+            if change.pid != awaited:
+                awaited = change.pid
                 log.warning("the upgrade of %r waits for the PostgreSQL session with pid %d", table.fullname, awaited)
-            if not statement.builds_index and not (tries := tries - 1):  # A build takes as long as our own would.
-                raise _in_use_error(table)
-            _run_alone(connection, _pause(connection))
+            if not change.builds_index and not (tries := tries - 1):  # A build takes as long as our own would.
+                raise waits.in_use_error()
+            _pause(connection)
             continue
+        if change.is_concurrent and not has_told_of_build:
+            has_told_of_build = True
+            waits.tell_of_older_transactions(partial(_pause, connection, 0.25))
+            continue  # Another upgrade may have begun the build meanwhile.
+        seconds = SHORT_WAIT_SECONDS if change.is_concurrent else waits.seconds_for_next_try()
         try:
-            _run_alone(connection, statement)
+            _apply(connection, name, change, seconds)
         except DBAPIError as error:
             if _error_kind(connection, error) is ErrorKind.TRANSIENT:
                 tries -= 1
+                waits.note_failed_try(seconds)
             elif error_code(error.orig) in _DONE_BY_ANOTHER and races < _MAX_RACES:
                 races += 1
+            elif error_code(error.orig) == _CANCELLED and (limit := waits.statement_timeout()):
+                raise waits.timeout_error(limit) from error
             else:
                 raise
             if not tries:
-                raise _in_use_error(table) from error
-            _run_alone(connection, _pause(connection))
+                raise waits.in_use_error() from error
+            _pause(connection)
     if _kind_of(connection) == "postgresql":  # The planner would guess that few rows have an empty new column.
-        _run_alone(connection, f"ANALYZE {connection.dialect.identifier_preparer.format_table(table)}")
+        _run_alone(connection, f"ANALYZE {name}")
 
 
-def _in_use_error(table: sa.Table) -> StoreUnavailableError:
-    return StoreUnavailableError(
-        f"the table {table.fullname!r} was not upgraded, as open transactions keep it in use. End them, or stop its "
-        "workers for a moment, and repeat `acemq tables create`"
-    )
+class _Change(NamedTuple):
+    statement: str
+    is_concurrent: bool = False
+    """Whether it holds up no other statement, and so may wait without a limit."""
 
 
 class _OtherSession(NamedTuple):
@@ -201,7 +213,7 @@ SELECT CAST(CAST(indexrelid AS regclass) AS text) FROM pg_index JOIN pg_class i 
 WHERE indrelid = to_regclass(:table) AND relname = :index AND NOT indisvalid""")
 
 
-def _next_statement(connection: sa.Connection, table: sa.Table) -> str | _OtherSession | None:
+def _next_change(connection: sa.Connection, table: sa.Table) -> _Change | _OtherSession | None:
     name = connection.dialect.identifier_preparer.format_table(table)
     is_postgresql = _kind_of(connection) == "postgresql"
     with _short_transaction(connection):
@@ -213,28 +225,36 @@ def _next_statement(connection: sa.Connection, table: sa.Table) -> str | _OtherS
         if other is not None:
             return _OtherSession(*other)
         if isinstance(part := lacking[0], sa.Column):
-            add = f"ALTER TABLE {name} ADD {CreateColumn(part).compile(connection)}"
-            return _with_short_wait(name, add) if is_postgresql else add
+            return _Change(f"ALTER TABLE {name} ADD {CreateColumn(part).compile(connection)}")
         create = str(CreateIndex(part).compile(connection))
         if not is_postgresql:
-            return create
-        invalid = connection.scalar(_IS_INVALID, {"table": name, "index": part.name})
-        return f"DROP INDEX CONCURRENTLY {invalid}" if invalid else create.replace("INDEX", "INDEX CONCURRENTLY", 1)
+            return _Change(create)
+        if invalid := connection.scalar(_IS_INVALID, {"table": name, "index": part.name}):
+            return _Change(f"DROP INDEX CONCURRENTLY {invalid}", is_concurrent=True)
+        return _Change(create.replace("INDEX", "INDEX CONCURRENTLY", 1), is_concurrent=True)
 
 
-def _with_short_wait(table: str, statement: str) -> str:
-    """The first lock holds up no writer, and waits long enough for PostgreSQL to end an autovacuum."""
-    return (
-        f"DO $acemq$ BEGIN SET LOCAL lock_timeout = '3s'; LOCK TABLE {table} IN SHARE UPDATE EXCLUSIVE MODE; "
-        f"SET LOCAL lock_timeout = '1s'; {statement}; END $acemq$"
-    )
+def _apply(connection: sa.Connection, table: str, change: _Change, wait_seconds: int) -> None:
+    kind = _kind_of(connection)
+    if kind == "mysql":
+        with _short_transaction(connection), _lock_wait_of_mysql(connection, wait_seconds):
+            connection.exec_driver_sql(change.statement)
+    elif kind == "postgresql" and not change.is_concurrent:
+        # The first lock holds up no writer, and waits long enough for PostgreSQL to end an autovacuum.
+        _run_alone(
+            connection,
+            f"DO $acemq$ BEGIN SET LOCAL lock_timeout = '3s'; LOCK TABLE {table} IN SHARE UPDATE EXCLUSIVE MODE; "
+            f"SET LOCAL lock_timeout = '{wait_seconds}s'; {change.statement}; END $acemq$",
+        )
+    else:
+        _run_alone(connection, change.statement)
 
 
-def _pause(connection: sa.Connection) -> str:
-    """Return a statement that sleeps, which serves in a thread and on an event loop. SQLite has waited by itself."""
-    seconds = random.uniform(1, 2)
+def _pause(connection: sa.Connection, least_seconds: float = 1) -> None:
+    """Sleep on the server, which serves in a thread and on an event loop. SQLite has waited by itself."""
+    seconds = random.uniform(least_seconds, 2 * least_seconds)
     sleeps = {"postgresql": f"SELECT pg_sleep({seconds:.2f})", "mysql": f"DO SLEEP({seconds:.2f})"}
-    return sleeps.get(_kind_of(connection), "SELECT 1")
+    _run_alone(connection, sleeps.get(_kind_of(connection), "SELECT 1"))
 
 
 def _run_alone(connection: sa.Connection, statement: str) -> None:
@@ -253,13 +273,13 @@ def _run_alone(connection: sa.Connection, statement: str) -> None:
         with begin_at("AUTOCOMMIT", connection):
             connection.exec_driver_sql(statement)
     else:
-        with _short_transaction(connection), _short_waits_of_mysql(connection) if kind == "mysql" else nullcontext():
+        with _short_transaction(connection):
             connection.exec_driver_sql(statement)
 
 
 @contextmanager
-def _short_waits_of_mysql(connection: sa.Connection) -> Generator[None]:
-    connection.exec_driver_sql("SET @acemq_lock_wait = @@lock_wait_timeout, lock_wait_timeout = 1")
+def _lock_wait_of_mysql(connection: sa.Connection, seconds: int) -> Generator[None]:
+    connection.exec_driver_sql(f"SET @acemq_lock_wait = @@lock_wait_timeout, lock_wait_timeout = {seconds}")
     try:
         yield
     finally:

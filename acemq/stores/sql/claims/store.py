@@ -92,7 +92,7 @@ class DbIdempotencyStore(TableStore):
         await self._engine.check_table(self._table, self._home)
 
     def upgrade_on(self, connection: Connection, /) -> bool:
-        """Called by `create`, and by Django's `migrate`. It also upgrades the copies in tenants' schemas."""
+        """Called by `create`, and by Django's `migrate`. On PostgreSQL, it also upgrades the copies of tenants."""
         is_upgraded = super().upgrade_on(connection)
         return (self._table.schema is None and upgrade_copies(connection, self._table)) or is_upgraded
 
