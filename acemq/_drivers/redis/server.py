@@ -39,6 +39,10 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
         return self.appendonly == "yes"
 
     @property
+    def allows_config(self) -> bool:
+        return self.appendfsync != "unknown"
+
+    @property
     def keeps_lasting_keys(self) -> bool:
         """Whether full memory costs no key without a time to live."""
         return self.eviction == "noeviction" or self.eviction.startswith("volatile-")
@@ -109,8 +113,10 @@ def refuse_eviction(node: RedisNode, facts: RedisFacts, *, has_expiring_data: bo
 class LossGuard:
     """Refuses a server that loses confirmed writes in a crash. The clients of one store share it."""
 
-    def __init__(self, *, is_loss_allowed: bool) -> None:
+    def __init__(self, *, is_loss_allowed: bool, can_await_replicas: bool = False) -> None:
+        """`can_await_replicas`: the URL takes `?replicas=`, which those of stores and clusters do not."""
         self._is_over = is_loss_allowed
+        self._can_await_replicas = can_await_replicas
 
     def end(self) -> None:
         """Call this once a client has connected. From then on, a refusal would stop a running service at a failover."""
@@ -119,14 +125,29 @@ class LossGuard:
     def check(self, node: RedisNode, facts: RedisFacts) -> None:
         if self._is_over or facts.appendonly != "no":
             return
-        # The command comes first: a server that is restarted with only its file changed can come up empty.
+        remedies = [_append_only_advice(node, facts)]
+        if self._can_await_replicas and (facts.replicas or not facts.allows_config):
+            first = "" if facts.replicas else "give the server two replicas, and "
+            remedies.append(f"Or {first}let each publish wait for a replica: add to the URL\n    ?replicas=1\n")
+        where = "as on a laptop or in CI" if facts.allows_config else "if your provider offers nothing safer"
         raise ConfigurationError(
-            f"Redis at {node} has appendonly no, so a crash loses data that it has confirmed. To keep the data, run\n"
-            f"    redis-cli -h {node.host} -p {node.port} config set appendonly yes\n"
-            "and only then add `appendonly yes` to the server's configuration file. To accept the loss, as on a "
-            "laptop or in CI, add to the URL\n"
-            "    ?allow_loss=true"
+            f"Redis at {node} has appendonly no, so a crash loses data that it has confirmed. {''.join(remedies)}"
+            f"To accept the loss, {where}, add to the URL\n    ?allow_loss=true"
         )
+
+
+def _append_only_advice(node: RedisNode, facts: RedisFacts) -> str:
+    if facts.allows_config:
+        # The command comes first: a server that is restarted with only its file changed can come up empty.
+        advice = (
+            f"To keep the data, run\n    redis-cli -h {node.host} -p {node.port} config set appendonly yes\n"
+            "and only then add `appendonly yes` to the server's configuration file. "
+        )
+    else:
+        advice = "It forbids CONFIG, so switch on the append-only file in your provider's settings, if they have it. "
+    if facts.replicas:
+        advice += "Each replica needs that setting too, or new processes are refused after a failover. "
+    return advice
 
 
 def _check_role(info: Mapping[str, str], server: str, mode: Mode) -> None:

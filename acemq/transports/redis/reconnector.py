@@ -50,7 +50,8 @@ class RedisReconnector(BaseReconnector):
             failures=FailureLog(log),
         )
         self.options = options
-        self.client = make_client(address, options, self._on_lost, LossGuard(is_loss_allowed=options.allow_loss))
+        guard = LossGuard(is_loss_allowed=options.allow_loss, can_await_replicas=address.mode != "cluster")
+        self.client = make_client(address, options, self._on_lost, guard)
         self.facts: RedisFacts | None = None
         self.has_shards = address.mode == "cluster"
         """The keys of a script need the same hash tag. A hosted service can have shards behind one address."""

@@ -65,6 +65,23 @@ async def test_the_command_of_the_error_is_enough(stock):
         assert mq.capabilities.durable
 
 
+@pytest.mark.parametrize("has_replica", [False, True])
+@pytest.mark.parametrize("allows_config", [False, True])
+async def test_the_advice_can_be_followed_on_that_server(stock, start_redis, allows_config, has_replica):
+    if has_replica:
+        start_redis(replica_of=stock)
+    if not allows_config:
+        stock.execute("ACL", "SETUSER", "default", "-config")
+    for user in (acemq.connect, Jobs, RedisIdempotencyStore):
+        with pytest.raises(ConfigurationError) as refusal:
+            async with user(stock.url):
+                pass
+        text = str(refusal.value)
+        assert ("config set" in text, "laptop" in text) == (allows_config, allows_config)
+        assert ("after a failover" in text) == has_replica
+        assert ("?replicas=1" in text) == (user is acemq.connect and (has_replica or not allows_config))
+
+
 @pytest.mark.parametrize("option", ["allow_loss=true", "replicas=1"])
 async def test_the_jobs_of_a_connection_follow_its_url(stock, start_redis, option):
     start_redis(replica_of=stock)
