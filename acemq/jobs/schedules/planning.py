@@ -19,6 +19,9 @@ MAX_TICK_INTERVAL = timedelta(days=1)
 """A tick without an occurrence shows the retention that a node still exists."""
 OVERDUE_AFTER = timedelta(seconds=60)
 NO_WORKER_DECLARES = "no running worker declares it; import its module in a worker's program, or remove it"
+_SHARED_SEARCH_SPAN = timedelta(days=32)
+_SHARED_SEARCH_STEPS = 2_000
+"""Limits of the search for an occurrence of two expressions, which may have none."""
 _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 
@@ -68,6 +71,27 @@ def overdue_since(record: ScheduleRecord, now: datetime) -> datetime | None:
     """Return the oldest occurrence that has had no record for over a minute. Only a worker records occurrences."""
     oldest = next(cron_of(record).between(record.checked_until or now, now), now)
     return oldest if record.enabled and now - oldest > OVERDUE_AFTER else None
+
+
+def first_shared_occurrence(old: ScheduleRecord, new: ScheduleRecord) -> datetime | None:
+    """Return the first occurrence of both schedules that the stored one has not recorded. It may be in the future."""
+    if old.checked_until is None:
+        return None
+    try:
+        one, other = cron_of(old), cron_of(new)
+    except ScheduleError:  # The change may mend an expression that cannot be read.
+        return None
+    until = old.checked_until + _SHARED_SEARCH_SPAN
+    candidate = next(one.between(old.checked_until, until), None)
+    for _ in range(_SHARED_SEARCH_STEPS):
+        if candidate is None:
+            break
+        following = next(other.between(candidate - _MICROSECOND, until), None)
+        if following == candidate:
+            return candidate
+        candidate = following
+        one, other = other, one
+    return None
 
 
 def occurrence_id(name: str, at: datetime, scope: str) -> str:

@@ -97,6 +97,8 @@ class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
     """The schedule with its new revision. Its `checked_until` is ignored."""
     restart: bool
     """Advance `checked_until` of every scope to now, never back. The scope `cluster` is created if it is missing."""
+    restart_limit: datetime | None = None
+    """If this is before now, `restart` advances only to it. The next occurrence is one of both expressions."""
     actor: Actor | None = None
     """With an actor, the change is audited as `edit_schedule`."""
     detail: str = ""

@@ -149,6 +149,23 @@ async def test_each_node_runs_each_occurrence_once(fleet):
     assert (dead.reason, dead.occurrence) == ("node_missing", "s:20270101000600:node/web-2")
 
 
+@on("memory", "sqlite", full=["redis"])
+@pytest.mark.parametrize("scope", list(Scope))
+@pytest.mark.parametrize(("cron", "kept"), [("0 3,15 * * *", ["2031-05-02 03:00"]), ("2 3,15 * * *", [])])
+async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_one_of_the_past(
+    fleet, scope, cron, kept
+):
+    options = {"node": "a", "scope": scope, "misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
+    await fleet.go_to("2031-05-01 04:00")
+    old = await fleet.start("0 3 * * *", **options)
+    await fleet.go_to("2031-05-02 02:59")
+    await fleet.stop(old)
+    await fleet.go_to("2031-05-02 03:05")
+    await fleet.start(cron, version=2, **options)
+    assert fleet.ran(node="a") == [utc(each) for each in kept]
+    assert len(await fleet.history()) == len(kept)
+
+
 @on("memory", "sqlite", "postgresql")
 async def test_an_edit_stays_until_a_higher_version(fleet, caplog):
     async def deploy(cron, version):

@@ -48,8 +48,9 @@ class MemorySchedules(WorkerOperations, Controls):
             return False
         data.schedules[name] = change.record
         if change.restart:
+            start = min(change.restart_limit or now, now)
             for key in (*self._scopes(name), (name, Scope.CLUSTER.value)):
-                data.checked_until[key] = max(data.checked_until.get(key, now), now)
+                data.checked_until[key] = max(data.checked_until.get(key, start), start)
         if change.actor is not None:
             self._write_audit(change.actor, "edit_schedule", name, now, detail=change.detail)
         return True

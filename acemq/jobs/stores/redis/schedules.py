@@ -42,6 +42,7 @@ class RedisSchedules:
         how = {
             "expected": change.expected_revision,
             "restart": change.restart,
+            "restart_limit": change.restart_limit,
             "actor": change.actor,
             "detail": change.detail,
         }

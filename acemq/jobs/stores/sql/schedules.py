@@ -67,8 +67,9 @@ def save(tx: JobTransaction, change: ScheduleChange) -> bool:
             raise
         return False  # The name is taken. With INSERT IGNORE, the driver would log a warning.
     if change.restart:
-        tx.change(sa.update(t).where(t.c.name == record.name, t.c.checked_until < tx.now).values(checked_until=tx.now))
-        tx.insert_missing(t, [{"name": record.name, "scope": Scope.CLUSTER.value, "checked_until": tx.now}])
+        start = min(maybe_microseconds(change.restart_limit) or tx.now, tx.now)
+        tx.change(sa.update(t).where(t.c.name == record.name, t.c.checked_until < start).values(checked_until=start))
+        tx.insert_missing(t, [{"name": record.name, "scope": Scope.CLUSTER.value, "checked_until": start}])
     if change.actor is not None:
         write_audit(tx, change.actor, "edit_schedule", record.name, detail=change.detail)
     return True

@@ -34,9 +34,10 @@ function steps.save_schedule(request)
   index.schedules:add(name)
   if request.restart then
     local scopes = index['scopes:' .. name]:all()
+    local start = math.min(request.restart_limit or now, now)
     append(scopes, 'cluster')
     for _, scope in ipairs(scopes) do
-      set_checked_until(name, scope, max(checked_until(name, scope) or now, now))
+      set_checked_until(name, scope, max(checked_until(name, scope) or start, start))
     end
   end
   if request.actor then
