@@ -28,6 +28,7 @@ from acemq.core.transport import (
     PublishResult,
     Transport,
 )
+from acemq.core.transport_registry import imitates_topics
 from acemq.engine.publishing import delay_queues, delays
 from acemq.engine.publishing.checks import check_destination, check_envelope_options, check_values
 from acemq.engine.publishing.delays import DelayMethod
@@ -71,6 +72,8 @@ class Encoder:
         self.read_back = ReadBack(codecs)
         self.hash_key = transport.hash_key if implements(transport, DividesTopics) else None
         """The hash by which the broker's clients choose the partition of a key. `None`: it has no partitions."""
+        self.may_stand_for_kafka = imitates_topics(transport.capabilities)
+        """Whether the real broker may be Kafka. An `App` without a URL writes its outbox as for `memory://`."""
 
     def encode(
         self,

@@ -2,13 +2,16 @@
 
 A pattern declares or verifies its queues when it first sends. A transaction cannot do that, since it must commit while
 the broker is away. So the record names its kind of destination in a header, and the relay does it.
+
+A writer may not even know its broker. Kafka has a hash of its own for keys, so a relay there places such a record anew,
+by its stored key. Where that key is not enough, the writer stores the record's place on Kafka beside the ordinary one.
 """
 
 import asyncio
 import itertools
 import logging
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -19,7 +22,7 @@ from acemq.core.topology import Topology
 from acemq.engine.connection import Runtime
 from acemq.errors import AcemqError, AuthenticationError, ConnectionFailedError, PartitionCountError, TopologyError
 from acemq.patterns.base.partition_count import CountCheck
-from acemq.patterns.base.partition_keys import queue_of
+from acemq.patterns.base.partition_keys import fnv1a, hash_of, key_hash_in, queue_of
 from acemq.stores import OutboxRecord
 
 log = logging.getLogger("acemq")
@@ -27,12 +30,18 @@ log = logging.getLogger("acemq")
 BUS = "bus"
 STREAM = "stream"
 _STEP_OR_QUEUE = "step or queue "
+_ROUTING_KEY = "routing key"
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
 
 
 def ordered_target(partitions: int, key_hash: int) -> str:
     """Return the target of a record for an ordered queue. With the key's hash, a relay can choose another partition."""
     return f"ordered {partitions} {key_hash}"
+
+
+def place_on_kafka(routing_key: str, headers: h.Headers, target: str | None) -> h.Headers:
+    """Return the header that stores the routing key, the headers and the target that a record has on Kafka."""
+    return {h.PLACE_ON_KAFKA: {**headers, _ROUTING_KEY: routing_key, h.TARGET: target or ""}}
 
 
 def step_or_queue_target(queue: str) -> str:
@@ -67,9 +76,11 @@ class RelayTargets:
         # Errors are remembered, so that a batch asks the broker once for each destination.
         errors: dict[object, AcemqError] = {}
         deadline = asyncio.get_running_loop().time() + within
+        if (hash_key := self._runtime.producer.encoder.hash_key) is not None:
+            records = [each if port.PARTITION_KEY in each.headers else self._placed(each, hash_key) for each in records]
         for record in records:
             target = record.headers.get(h.TARGET)
-            if not isinstance(target, str):
+            if not target or not isinstance(target, str):
                 ready.append(record)
                 continue
             place = record.exchange or record.routing_key, target.rpartition(" ")[0]
@@ -90,8 +101,6 @@ class RelayTargets:
         if ordered := _ORDERED.fullmatch(target):
             name = record.routing_key.rpartition(".")[0]
             count = int(ordered[1])
-            if self._runtime.producer.encoder.hash_key is not None and port.PARTITION_KEY not in record.headers:
-                self._warn_of_other_placement(name)
             if await self._known_count(name, deadline) == count:
                 return record
             async with asyncio.timeout_at(deadline):
@@ -109,14 +118,34 @@ class RelayTargets:
                 self._runtime.unread_commands.watch(record.routing_key)
         return record
 
-    def _warn_of_other_placement(self, name: str) -> None:
-        """The record's writer did not know that this broker has topics, and a hash of its own for keys."""
+    def _placed(self, record: OutboxRecord, hash_key: Callable[[bytes], int]) -> OutboxRecord:
+        """Return a record as its writer would have made it for Kafka."""
+        place = record.headers.get(h.PLACE_ON_KAFKA)
+        if isinstance(place, Mapping) and isinstance(routing_key := place.get(_ROUTING_KEY), str):
+            headers = {name: value for name, value in place.items() if name != _ROUTING_KEY}
+            return replace(record, routing_key=routing_key, headers={**record.headers, **headers})
+        if record.key is None:
+            return record
+        key_hash = hash_of(record.key, hash_key)
+        ordered = _ORDERED.fullmatch(h.text(record.headers.get(h.TARGET)) or "")
+        if ordered is None:  # The key may be secret, and its hash chooses the same partition.
+            return replace(record, headers={**record.headers, port.PARTITION_KEY: key_hash})
+        name = record.routing_key.rpartition(".")[0]
+        if key_hash_in(record.headers, name) != f"{name}:{fnv1a(record.key)}":
+            self._warn_of_old_writer(name)
+            return record
+        count = int(ordered[1])
+        placed = {h.KEY_HASH: f"{name}:{key_hash}", port.PARTITION_KEY: record.key}
+        headers = {**record.headers, **placed, h.TARGET: ordered_target(count, key_hash)}
+        return replace(record, routing_key=queue_of(name, key_hash % count), headers=headers)
+
+    def _warn_of_old_writer(self, name: str) -> None:
+        """The key is a digest or is secret. A refusal would stop that key, and a release would fail again."""
         if name not in self._misplaced:
             self._misplaced.add(name)
             log.warning(
-                "outbox records for ordered queue %r were not written for Kafka. They reach its handler, but can pass "
-                "other messages of their key, and miss the topic of reading(). Give each process that writes them "
-                "the URL of the broker and the extra 'kafka'", name,
+                "outbox records of an older release for ordered queue %r were not written for Kafka. They reach its "
+                "handler, but can pass other messages of their key. Upgrade each process that writes them", name,
             )  # fmt: skip
 
     async def _to_step_or_queue(self, record: OutboxRecord, queue: str) -> OutboxRecord:

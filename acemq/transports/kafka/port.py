@@ -5,6 +5,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
+from acemq._util.murmur import murmur2
 from acemq.core.topology import SCHEDULE_QUEUE, Binding, Topology
 from acemq.core.topology.needs import Needs
 from acemq.core.topology.topic_names import TopicNames
@@ -34,7 +35,6 @@ from .capabilities import capabilities_for
 from .clients import log
 from .declarations import no_topic
 from .groups import has_any_group
-from .keys import murmur2
 from .layout import TopicLayout
 from .needs import list_needs
 from .options import KafkaAddress, KafkaOptions

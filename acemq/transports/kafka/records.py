@@ -19,14 +19,13 @@ import msgspec
 from confluent_kafka import Message
 from msgspec.structs import replace
 
+from acemq._util.murmur import murmur2
 from acemq.core import headers as h
 from acemq.core.envelope import message_id_in
 from acemq.core.gaps import GAP_CONTENT_TYPE
 from acemq.core.tombstones import RECORD_HEADER
 from acemq.core.transport import PARTITION_KEY, BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
-
-from .keys import murmur2
 
 ROUTING_KEY = "x-acemq-routing-key"
 _ORIGINAL_KEY = "x-acemq-record-key"

@@ -73,15 +73,18 @@ async def test_each_way_to_send_writes_to_the_partition_that_other_clients_choos
     assert "not written for Kafka" not in caplog.text
 
 
-async def test_the_relay_warns_of_a_writer_that_does_not_know_the_broker(url, engine, other, caplog):
+@pytest.mark.parametrize("codec", [JsonCodec(), ENCRYPTED], ids=["plain", "encrypted"])
+async def test_a_writer_that_does_not_know_the_broker_writes_the_topic_too(codec, url, engine, other):
     topic = other.create("transfers", 6)
-    writer, bank = Bank(None, engine, topic), Bank(url, engine, topic)
+    writer, bank = Bank(None, engine, topic, codec=codec), Bank(url, engine, topic, codec=codec)
     await bank.app.create_tables()
-    for account in "abc":
-        await writer.through_outbox(Transfer(account))
+    for account in "abcd":
+        for each in (writer, bank):
+            await each.through_outbox(Transfer(account))
     async with bank.app.lifespan():
-        await bank.inbox.has(3)
-    assert caplog.text.count("outbox records for ordered queue 'settle' were not written for Kafka") == 1
+        await bank.inbox.has(8)
+    assert len({(each.payload.account, each.queue) for each in bank.inbox}) == 4
+    assert len(other.read("transfers")) == 8
 
 
 async def test_with_a_prefix_the_queue_may_have_the_name_of_its_topic(url, engine, other):

@@ -1,4 +1,4 @@
-"""The hash by which Java's client chooses the partition of a key."""
+"""The hash by which Kafka's client for Java chooses the partition of a key."""
 
 from functools import lru_cache
 from struct import unpack_from
