@@ -35,6 +35,7 @@ from acemq import (
     TopologyMode,
     UnroutableError,
 )
+from acemq.patterns.bus import other_builds
 from tests.engine.also_on_redis import url as url
 from tests.proxy import Proxy
 from tests.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
@@ -191,6 +192,12 @@ async def test_an_unknown_type_goes_to_the_fallback_as_it_was_sent(
         await recorder.has(("fallback", b'{"order":"1"}'))
 
 
+@pytest.fixture
+def after_the_deploy(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(other_builds, "DEPLOY_TIME", timedelta())
+
+
+@pytest.mark.usefixtures("after_the_deploy")
 async def test_an_unknown_type_is_retried_and_then_dead_lettered_with_the_reason(
     mq: AceMQ, routes: Routes, recorder: Recorder
 ) -> None:
@@ -702,6 +709,7 @@ async def test_the_first_command_can_be_sent_in_a_transaction_that_has_written_t
     await engine.dispose()
 
 
+@pytest.mark.usefixtures("after_the_deploy")
 async def test_a_command_without_a_handler_may_share_a_queue_and_be_an_event_too():
     routes = Routes().command(BookCourier, queue="couriers").command(CancelCourier, queue="couriers")
     booked = []

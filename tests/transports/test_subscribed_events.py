@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from acemq import Ack, App, Message, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
 from acemq.engine.connection import runtime_of
+from acemq.patterns.bus import other_builds
 from tests.transports.shipping import (
     bound,
     build,
@@ -26,6 +27,11 @@ on_memory_and_rabbitmq = pytest.mark.parametrize(
 )
 
 
+async def leave_binding(url, orders, pattern):
+    async with acemq.connect(url) as mq:
+        await mq.declare(bound(orders, pattern))
+
+
 @on_all
 async def test_an_event_of_the_old_pattern_is_parked_until_a_build_wants_it(url, orders):
     await check_a_changed_pattern(url, orders)
@@ -37,7 +43,10 @@ async def test_a_retry_keeps_its_key_and_is_compared_again(url, orders):
 
 
 @on_memory_and_rabbitmq
-async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_outbox(url, orders, tmp_path):
+async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_outbox(
+    url, orders, tmp_path, caplog, monkeypatch
+):
+    monkeypatch.setattr(other_builds, "LEFT_OVER_SECONDS", 0)
     engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db?timeout=30")
     shop, queue, shipped = App(url, database=engine, control="off"), f"{orders}.shipping", []
     outbox = shop.outbox()
@@ -59,15 +68,13 @@ async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_
 
     await shop.create_tables()
     async with shop.lifespan():
-        async with (old := shipping("order.placed")).lifespan():
+        async with shipping("order.placed").lifespan():
             await shop.mq.declare(bound(orders, "order.paid"))  # The first new process has started.
             await publish(1, "placed")
             await publish(2, "paid")
-            await until_parked(old, orders, 1)
-            await until(lambda: shipped == [1])
+            await until(lambda: shipped == [1] and "waits for another build" in caplog.text)
         async with shipping("order.paid").lifespan():
             await publish(1, "paid")
-            await shop.mq.replay(f"{queue}.parked").run()
             await until(lambda: 2 in shipped)
             await shop.mq.unbind(queue, orders, "order.placed")
             await publish(3, "placed", mandatory=False)
@@ -80,8 +87,8 @@ async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_
 
 async def test_the_reason_names_the_key_and_three_ways_out(url, orders):
     queue = f"{orders}.shipping"
+    await leave_binding(url, orders, "order.placed")
     async with acemq.connect(url) as mq, build(url, orders, "order.paid", []).lifespan():
-        await mq.declare(bound(orders, "order.placed"))
         await mq.publish(orders, "order.placed", 1)
         parked = await mq.pull(f"{queue}.parked", int, wait=LIMIT)
     assert (parked.attempt, parked.failure.how) == (1, "parked")
@@ -105,8 +112,8 @@ async def test_a_reader_of_parked_events_leaves_them_their_key(url, orders):
         keys.append(message.routing_key)
         return Ack.retry(OSError("no pager")) if len(keys) == 1 else None
 
+    await leave_binding(url, orders, "order.placed")
     async with acemq.connect(url) as mq, build(url, orders, "order.paid", []).lifespan():
-        await mq.declare(bound(orders, "order.placed"))
         await mq.publish(orders, "order.placed", 1)
         await mq.consume(f"{orders}.shipping.parked", int, alert, retry=RetryPolicy.fixed(2, 0))
         await until(lambda: len(keys) == 2)
@@ -125,8 +132,8 @@ async def test_once_neither_remembers_nor_announces_an_unwanted_event(url, order
         shipped.append(order)
 
     await app.create_tables()
+    await leave_binding(url, orders, "order.placed")
     async with acemq.connect(url) as mq, app.lifespan():
-        await mq.declare(bound(orders, "order.placed"))
         await mq.publish(orders, "order.placed", 7)
         await until_parked(app, orders, 1)
         await mq.publish(orders, "order.paid", 7)

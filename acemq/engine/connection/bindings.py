@@ -4,8 +4,9 @@ No binding is removed automatically: a newer or older build may need it, and a p
 """
 
 import shlex
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import timedelta
+from functools import partial
 
 from acemq._util.checks import check_switch
 from acemq._util.inspection import implements
@@ -86,7 +87,15 @@ class DeclaredBindings:
         if key == subscription.key or kind not in ("topic", "direct"):
             return True
         bindings = (subscription, *self.to_exchange(subscription.queue, subscription.exchange))
-        return any(matches(each.key, key) if kind == "topic" else each.key == key for each in bindings)
+        return _fits_any(bindings, kind, key)
+
+    def stored_keys(self, subscription: Binding) -> Callable[[str], bool] | None:
+        """Return a test for the routing keys that lead to its queue now. `None`: the broker does not tell them."""
+        kind = self._kinds.get(subscription.exchange)
+        if kind is None or not implements(self._transport, ListsBindings):
+            return None
+        stored = self._transport.stored_bindings_of(subscription.queue)
+        return partial(_fits_any, [each for each in stored if each.exchange == subscription.exchange], kind)
 
     # The advice of a plan, where the transport stores the bindings
 
@@ -102,6 +111,10 @@ class DeclaredBindings:
                 for binding in self._transport.stored_bindings_of(queue):
                     if binding not in self and not binding.exchange.startswith(_OWN_EXCHANGES):
                         yield binding
+
+
+def _fits_any(bindings: Iterable[Binding], kind: object, key: str) -> bool:
+    return any(matches(each.key, key) if kind == "topic" else each.key == key for each in bindings)
 
 
 def _undeclared_text(binding: Binding) -> str:
