@@ -48,7 +48,7 @@ class BlockingJobs:
         enqueuer = task._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
         return self._write(enqueuer.runtime, lambda _: enqueuer.enqueue(call))
 
-    def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
+    def enqueue_many[T = Any](self, calls: Iterable[Call[T]]) -> list[JobHandle[T]]:
         """Store calls in one transaction, all or none. At most 10,000."""
         given = check_batch(calls)  # The iterable may read a database, so it is read in the caller's thread.
         enqueuer = self._jobs._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]

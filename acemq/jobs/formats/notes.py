@@ -108,6 +108,8 @@ class WaitEnd(msgspec.Struct, frozen=True, omit_defaults=True):
     has_timed_out: bool = False
     dead_job: tuple[str, str, str] | None = None
     """Id, reason and error of the first awaited job that is dead."""
+    deaths: str | None = None
+    """The digest in the names of the entries for the dead jobs that the wait returns as errors."""
 
 
 def notes_of(entries: Entries, *, with_repaired: bool = False) -> list[Note]:

@@ -14,6 +14,8 @@ from acemq.jobs.tasks.runtime import JobRuntime
 
 CHILD_RESULT = f"{PREFIX}result "
 """Begins the name of the entry for a child or an awaited job that has succeeded. Its id follows."""
+CHILD_DEATH = f"{PREFIX}death "
+"""Begins the name of the entry for an awaited job that is dead. The `deaths` of a `WaitEnd` and its id follow."""
 _HANDLE = "acemq.job"
 """The only key of a recorded handle."""
 _HANDLES = "acemq.jobs"

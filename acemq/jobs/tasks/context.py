@@ -9,7 +9,7 @@ from enum import StrEnum
 from functools import partial
 from itertools import islice
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeForm, cast, overload
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeForm, cast, overload
 
 from msgspec import UNSET
 lazy from sqlalchemy import Connection
@@ -21,7 +21,7 @@ from acemq._util.inspection import is_async, signature_of
 from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.engine.telemetry.logs import RUNNING_JOB
-from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
+from acemq.errors import ConfigurationError, FatalError, JobFailedError, JobRefusedError, JobStoppedError
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
 from acemq.jobs.tasks.once import once_of
@@ -63,6 +63,9 @@ class _DjangoResult[T](Protocol):
     def return_value(self) -> T: ...
 
 
+type _Handles[T] = Iterable[JobHandle[T] | _DjangoResult[T]]
+
+
 class WaitRequest(NamedTuple):
     """A wait, as the handler asks for it. One without signals and jobs is a sleep."""
 
@@ -74,6 +77,7 @@ class WaitRequest(NamedTuple):
     is_single: bool = False
     """It has the name of its signal, and is the only wait for it."""
     jobs: Sequence[object] | None = None
+    returns_exceptions: bool = False
 
     @property
     def is_endless(self) -> bool:
@@ -352,16 +356,33 @@ class JobContext:
         found: tuple[str, Any] = await self._run.steps.wait(_wait_for_any(name, signals, timeout))
         return found
 
+    @overload
     async def wait_for_jobs[T](
-        self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
-    ) -> list[T]:
+        self,
+        name: str,
+        handles: _Handles[T],
+        /,
+        *,
+        timeout: Duration | None = None,
+        return_exceptions: Literal[False] = False,
+    ) -> list[T]: ...
+    @overload
+    async def wait_for_jobs[T](
+        self, name: str, handles: _Handles[T], /, *, timeout: Duration | None = None, return_exceptions: bool
+    ) -> list[T | JobFailedError]: ...
+    async def wait_for_jobs(
+        self, name: str, handles: _Handles[Any], /, *, timeout: Duration | None = None, return_exceptions: bool = False
+    ) -> list[Any]:
         """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
 
         The result is `None` for a task without `keep_result`. If any job is dead, the call raises `JobFailedError` for
-        the first of them, once all have ended. After `timeout`, it raises `WaitTimeoutError`. The other jobs continue
-        after that timeout, and also if this job is cancelled.
+        the first of them, once all have ended. With `return_exceptions=True`, the list has that error in the place of
+        each dead job instead.
+
+        After `timeout`, it raises `WaitTimeoutError`. The other jobs continue after that timeout, and also if this job
+        is cancelled without `children=True`.
         """
-        results: list[T] = await self._run.steps.wait(_wait_for_jobs(name, handles, timeout))
+        results: list[Any] = await self._run.steps.wait(_wait_for_jobs(name, handles, timeout, return_exceptions))
         return results
 
     def sleep_sync(self, name: str, duration: Duration) -> None:
@@ -390,11 +411,25 @@ class JobContext:
         found: tuple[str, Any] = self._run.steps.wait_sync(_wait_for_any(name, signals, timeout))
         return found
 
+    @overload
     def wait_for_jobs_sync[T](
-        self, name: str, handles: Iterable[JobHandle[T] | _DjangoResult[T]], /, *, timeout: Duration | None = None
-    ) -> list[T]:
+        self,
+        name: str,
+        handles: _Handles[T],
+        /,
+        *,
+        timeout: Duration | None = None,
+        return_exceptions: Literal[False] = False,
+    ) -> list[T]: ...
+    @overload
+    def wait_for_jobs_sync[T](
+        self, name: str, handles: _Handles[T], /, *, timeout: Duration | None = None, return_exceptions: bool
+    ) -> list[T | JobFailedError]: ...
+    def wait_for_jobs_sync(
+        self, name: str, handles: _Handles[Any], /, *, timeout: Duration | None = None, return_exceptions: bool = False
+    ) -> list[Any]:
         """`wait_for_jobs` for a handler that is a plain function."""
-        results: list[T] = self._run.steps.wait_sync(_wait_for_jobs(name, handles, timeout))
+        results: list[Any] = self._run.steps.wait_sync(_wait_for_jobs(name, handles, timeout, return_exceptions))
         return results
 
     @property
@@ -458,7 +493,9 @@ def _wait_for_any(name: str, signals: Mapping[str, object], timeout: Duration | 
     return _wait(name, timeout)._replace(signals={_name("signal name", each): kind for each, kind in signals.items()})
 
 
-def _wait_for_jobs(name: str, handles: Iterable[object], timeout: Duration | None) -> WaitRequest:
+def _wait_for_jobs(
+    name: str, handles: Iterable[object], timeout: Duration | None, returns_errors: object
+) -> WaitRequest:
     jobs = list(islice(handles, BATCH_LIMIT + 1)) if hasattr(handles, "__iter__") else None
     if jobs is None or not all(hasattr(each, "was_new") or hasattr(each, "backend") for each in jobs):
         raise FatalError(
@@ -467,7 +504,9 @@ def _wait_for_jobs(name: str, handles: Iterable[object], timeout: Duration | Non
         )
     if len(jobs) > BATCH_LIMIT:
         raise FatalError(f"wait {name!r} has more than {BATCH_LIMIT:,} jobs; split it into several waits")
-    return _wait(name, timeout)._replace(jobs=jobs)
+    if not isinstance(returns_errors, bool):
+        raise FatalError(f"wait {name!r}: return_exceptions={returns_errors!r} must be True or False")
+    return _wait(name, timeout)._replace(jobs=jobs, returns_exceptions=returns_errors)
 
 
 def _take_policy(call: Callable[..., object], keywords: dict[str, Any]) -> RetryPolicy | None:

@@ -132,8 +132,8 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, stored_headers=headers if self.group is None else {**headers, GROUP_HEADER: self.group})
 
 
-class Call(msgspec.Struct, frozen=True, kw_only=True):
-    """An encoded call of a task, for `enqueue_many` and schedules."""
+class Call[R = Any](msgspec.Struct, frozen=True, kw_only=True):
+    """An encoded call of a task, for `enqueue_many` and schedules. `R` is the type of the task's result."""
 
     task: str
     payload: str
@@ -261,6 +261,12 @@ class ConfiguredTask[**P, R]:
             _check_timeout(self.name, changed._options.timeout, self.defaults.soft_timeout, ConfigurationError)
         return changed
 
+    # The first overload of each pair is for an `async def`, whose result is what `await` gives.
+
+    @overload
+    def call[T](self: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> Call[T]: ...
+    @overload
+    def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]: ...
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
         """Encode a call, for `enqueue_many`. Nothing runs."""
         try:
@@ -275,8 +281,6 @@ class ConfiguredTask[**P, R]:
             options=self._options,
             defaults=self.defaults,
         )
-
-    # The first overload of each pair is for an `async def`, whose result is what `await` gives.
 
     @overload
     async def enqueue[T](

@@ -1,14 +1,15 @@
 """The wait for the ends of other jobs."""
 
-from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, cast
 
+import msgspec
 from msgspec.structs import replace
 
 from acemq.errors import (
     FatalError,
+    JobFailedError,
     JobRefusedError,
     NotWaitingError,
     StoreFullError,
@@ -19,7 +20,8 @@ from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.stores import SignalReceiver
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
-from acemq.jobs.tasks.child_records import CHILD_RESULT, with_handles
+from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, with_handles
+from acemq.jobs.tasks.context import WaitRequest
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.tasks.results import ResultCodec
@@ -34,10 +36,12 @@ lazy from acemq.jobs.worker.handling.job_run import JobRun
 class AwaitedJobs:
     """The jobs of one wait. A job of `WAKE_TASK` with `after=` signals when all have ended."""
 
-    def __init__(self, wait: str, jobs: Sequence[object], run: JobRun, worker: WorkerContext, journal: Journal) -> None:
-        handles: list[JobHandle] = with_handles(list(jobs), worker.runtime)
+    def __init__(self, request: WaitRequest, run: JobRun, worker: WorkerContext, journal: Journal) -> None:
+        wait = request.name
+        handles: list[JobHandle] = with_handles(list(request.jobs or ()), worker.runtime)
         self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
         self._signal = f"{PREFIX}jobs {digest(wait)}"
+        self._returns_exceptions = request.returns_exceptions
         self._wakes = 0
         self.end: WaitEnd | None = None
         self.children = ChildResults(handles, worker, journal)
@@ -64,10 +68,22 @@ class AwaitedJobs:
             )
         if children.has_unfinished:
             self.end = None
-        elif dead := next(iter(children.dead), None):
-            self.end = WaitEnd(dead_job=(dead.id, str(dead.reason), error_line(dead.error_type, dead.last_error)))
-        else:
+        elif not children.dead:
             self.end = WaitEnd()
+        elif self._returns_exceptions:
+            self.end = WaitEnd(deaths=await self._record_deaths())
+        else:
+            self.end = WaitEnd(dead_job=_death_of(children.dead[0]))
+
+    async def _record_deaths(self) -> str:
+        """The end names its deaths by their digest. Others may be stored, from before the requeue of a job."""
+        deaths = [_death_of(job) for job in self.children.dead]
+        key = digest(deaths)
+        entries = {f"{CHILD_DEATH}{key} {death[0]}": as_entry(death) for death in deaths}
+        await self._journal.write_all(
+            {name: each for name, each in entries.items() if name not in self._journal.entries}
+        )
+        return key
 
     async def check_lock(self) -> None:
         """Raise if an awaited job needs the lock that this one keeps while it waits."""
@@ -102,12 +118,21 @@ class AwaitedJobs:
             self.interval = SHORTEST_INTERVAL
         return self._signal
 
-    def results(self) -> list[object]:
-        if left := self.children.left:
+    def outcomes(self, end: WaitEnd) -> list[object] | JobFailedError:
+        """A job that was dead at the end of this wait stays so for it, even if a later wait has got its result."""
+        errors = self._errors_of(end.deaths) if end.deaths else {}
+        if errors and not self._returns_exceptions:  # A deploy has removed the option.
+            return next(iter(errors.values()))
+        if left := [job_id for job_id in self.children.left if job_id not in errors]:
             raise UnreadableResultError(
                 f"wait {self._wait!r} has ended without job {left[0]}; enqueue the jobs in a step that returns them"
             )
-        return [self._result_of(handle) for handle in self._handles]
+        return [errors.get(handle.id) or self._result_of(handle) for handle in self._handles]
+
+    def _errors_of(self, deaths: str) -> dict[str, JobFailedError]:
+        entries = (self._journal.entries.get(f"{CHILD_DEATH}{deaths} {handle.id}") for handle in self._handles)
+        found = (msgspec.json.decode(entry.payload, type=tuple[str, str, str]) for entry in entries if entry)
+        return {death[0]: JobFailedError(*death) for death in found}
 
     def _result_of(self, handle: JobHandle) -> object:
         if (entry := self._journal.entries[CHILD_RESULT + handle.id]) == NO_RESULT:
@@ -115,6 +140,10 @@ class AwaitedJobs:
         task = self._worker.runtime.tasks.get(handle.task)
         codec = (task and task.result_codec) or ResultCodec(Any, self._worker.runtime.codecs)
         return codec.decode(entry, f"the result of job {handle.id}")
+
+
+def _death_of(job: JobRecord) -> tuple[str, str, str]:
+    return job.id, str(job.reason), error_line(job.error_type, job.last_error)
 
 
 def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
