@@ -58,9 +58,9 @@ class BlockingJobs:
         """Return a job as the store has it."""
         return self.run(lambda jobs: jobs.get(job_id))
 
-    def cancel(self, job_id: str, *, by: str, note: str = "") -> CancelResult:
-        """Cancel a job. A running one is asked to stop, wherever it runs."""
-        return self._write(self._runtime, lambda jobs: jobs.cancel(job_id, by=by, note=note))
+    def cancel(self, job_id: str, *, by: str, note: str = "", children: bool = False) -> CancelResult:
+        """Cancel a job, as `Jobs.cancel` does. A running one is asked to stop, wherever it runs."""
+        return self._write(self._runtime, lambda jobs: jobs.cancel(job_id, by=by, note=note, children=children))
 
     def signal(
         self, job_id: str, name: str, value: object = None, *, id: str | None = None, by: str | None = None

@@ -21,7 +21,7 @@ from acemq.jobs.stores.port import JoiningJobStore
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.signals import accept
-from acemq.jobs.tasks.runtime import cancel_now
+from acemq.jobs.tasks.cancels import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.values import (
     Actor,

@@ -55,6 +55,9 @@ def cancel_jobs(
     lock: OfLock = None,
     older_than: OlderThan = None,
     everything: Everything = False,
+    children: Annotated[
+        bool, typer.Option("--children", description="Also cancel the jobs that its steps have enqueued, at any depth.")
+    ] = False,
     dry_run: DryRun = False,
     yes: Yes = False,
     note: Note = "",
@@ -64,6 +67,8 @@ def cancel_jobs(
     match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock)
     actor = operator(by)
     if id is None:
+        if children:
+            raise ConfigurationError("--children needs the id of one job, and takes no filter; give the id")
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
 
         def act(jobs: Jobs, scope: BulkScope, pace: Pace) -> Awaitable[BulkResult]:
@@ -71,11 +76,14 @@ def cancel_jobs(
 
         return _by_filter(store, "cancel", chosen, act, dry_run=dry_run, yes=yes)
     _refuse_filter(match, older_than, everything, dry_run)
-    match result := store.run(lambda jobs: ops.cancel(jobs, id, by=actor, note=note)):
+    more = f" {ops.CHILDREN_FOLLOW}" if children else ""
+    match result := store.run(lambda jobs: ops.cancel(jobs, id, by=actor, note=note, children=children)):
         case CancelResult.DONE:
-            return store.acted(store.run(lambda jobs: ops.describe_cancelled(jobs, id)), result=result)
+            return store.acted(store.run(lambda jobs: ops.describe_cancelled(jobs, id)) + more, result=result)
         case CancelResult.REQUESTED:
-            return store.acted("The job runs; its worker was asked to stop it.", result=result)
+            return store.acted(f"The job runs; its worker was asked to stop it.{more}", result=result)
+        case CancelResult.TOO_LATE if children:
+            return store.acted(f"The job had ended before.{more}", 0, {"ended": 1}, result=result)
         case _:
             store.acted("The job had ended before.", 0, {"ended": 1}, result=result)
             raise typer.Exit(ExitCode.REFUSED)

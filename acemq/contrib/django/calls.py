@@ -63,13 +63,17 @@ def enqueue_many(calls: Iterable[Call], *, backend: str = DEFAULT_BACKEND) -> li
     return project.enqueue_many(given)
 
 
-def cancel(job: object, *, by: str = _PROGRAM, note: str = "", backend: str = DEFAULT_BACKEND) -> CancelResult:
+def cancel(
+    job: object, *, by: str = _PROGRAM, note: str = "", children: bool = False, backend: str = DEFAULT_BACKEND
+) -> CancelResult:
     """Cancel a job, as `Jobs.cancel` does. `job` is what `enqueue` has returned, or its id.
 
     Within `transaction.atomic()`, the cancel counts once that commits. No worker starts a waiting job meanwhile.
     """
     project, job_id = _find(job, backend)
-    return project.run(lambda jobs: jobs.cancel(job_id, by=by, note=note)) if _is_id(job_id) else CancelResult.UNKNOWN
+    if not _is_id(job_id):
+        return CancelResult.UNKNOWN
+    return project.run(lambda jobs: jobs.cancel(job_id, by=by, note=note, children=children))
 
 
 def get_job(job: object, *, backend: str = DEFAULT_BACKEND) -> JobRecord | None:

@@ -219,9 +219,10 @@ async def _repeat(visit: Visit) -> Response:
 
 async def _cancel_one(visit: Visit) -> Response:
     id = visit.fields.required("job")
-    result = await ops.cancel(visit.jobs, id, by=visit.actor, note="")
+    children = bool(visit.fields.text("children"))
+    result = await ops.cancel(visit.jobs, id, by=visit.actor, note="", children=children)
     said = await ops.describe_cancelled(visit.jobs, id) if result is CancelResult.DONE else _CANCELLED[result]
-    return visit.done(address("jobs", id), said)
+    return visit.done(address("jobs", id), f"{said} {ops.CHILDREN_FOLLOW}" if children else said)
 
 
 async def _reveal(visit: Visit) -> Response:

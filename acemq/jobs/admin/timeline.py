@@ -3,21 +3,20 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq.engine.telemetry import redacted_text
 from acemq.jobs.admin.durations import RunStarts, earliest_beginnings
-from acemq.jobs.admin.steps import RecordReader, with_padded_numbers
+from acemq.jobs.admin.steps import with_padded_numbers
 from acemq.jobs.formats.notes import Note, Stamp, StepRetry, end_of_wait, name_of_wait, notes_of
 from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, is_saga, log_of
 from acemq.jobs.formats.step_failures import failed_step_of, is_step_retrying, own_error_of, without_mark
 from acemq.jobs.stores.signals import (
     BEGAN,
     ENDED,
-    ENQUEUED,
     PREFIX,
     RENEWED,
     TIMED_OUT,
@@ -29,9 +28,10 @@ from acemq.jobs.stores.signals import (
     receipt_of,
     signals_for,
 )
-from acemq.jobs.tasks.child_records import CHILD_RESULT, enqueued_by, unpack_handles
+from acemq.jobs.tasks.child_records import CHILD_RESULT, enqueued_by, enqueued_ids, unpack_handles
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import JobHandle
+from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import unread_signals
@@ -122,7 +122,7 @@ class JobTimeline:
         """Whether a repeat has excused a wait, and no run has come to it since."""
         last_notes = {note.name: note.kind for note in notes if note.kind in _KINDS_OF_FAILURE}
         self._final = {name for name, kind in last_notes.items() if kind != "retry"}
-        self._enqueued = _enqueued_ids(entries)
+        self._enqueued = enqueued_ids(entries)
 
     async def read(self) -> list[TimelineEntry]:
         """Return all entries in their order. Children follow the step that has enqueued them."""
@@ -351,15 +351,6 @@ def _place_of_signal(placed: Sequence[PlacedEntry], at: datetime, reader: str | 
         if entry.kind == "wait" and entry.name == reader:
             return number + 1
     return len(placed)
-
-
-def _enqueued_ids(entries: Entries) -> dict[str, list[str]]:
-    """Return the ids of the calls that each step has recorded, by the `enqueued_by` of that step."""
-    found: defaultdict[str, list[str]] = defaultdict(list)
-    for name in sorted(name for name in entries if name.startswith(ENQUEUED)):
-        calls: list[list[Any]] = msgspec.json.decode(entries[name].payload) or []
-        found[f"{name.rpartition(' ')[0]} "] += [call[0] for call in calls]
-    return found
 
 
 def _with_job(child: TimelineEntry, job: JobRecord | None) -> TimelineEntry:

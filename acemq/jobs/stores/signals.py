@@ -54,6 +54,9 @@ TIMED_OUT = EncodedResult("", "timeout")
 """The value that is stored in place of a signal when a single wait times out."""
 WAKE_TASK = "acemq.wake"
 """The task that wakes a job after the jobs for which it waits. Every worker runs it."""
+CANCEL_TASK = "acemq.cancel"
+"""The task that cancels the children of a job after its end. Every worker since 0.9 runs it."""
+BUILT_IN_TASKS = frozenset({WAKE_TASK, CANCEL_TASK})
 
 
 class SignalType(msgspec.Struct, frozen=True):

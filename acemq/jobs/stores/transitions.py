@@ -11,7 +11,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
-from acemq.jobs.stores.signals import WAKE_TASK
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.values import (
     BreakerReport,
     BreakerState,
@@ -262,7 +262,7 @@ def view_of(
         return JobView.PAUSED, None
     is_served = any(
         job.queue in worker.queues
-        and (job.task in worker.tasks or job.task == WAKE_TASK)
+        and (job.task in worker.tasks or job.task in BUILT_IN_TASKS)
         and job.node in ("", worker.node)
         for worker in around.live_workers
     )

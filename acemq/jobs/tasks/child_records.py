@@ -2,13 +2,14 @@
 
 import zlib
 from base64 import b85decode, b85encode
+from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any
 
 import msgspec
 
 from acemq.jobs.formats.ids import digest
-from acemq.jobs.stores.signals import ENQUEUED, PREFIX
+from acemq.jobs.stores.signals import ENQUEUED, PREFIX, Entries
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.runtime import JobRuntime
 
@@ -25,6 +26,15 @@ _HANDLES = "acemq.jobs"
 def enqueued_by(step: str) -> str:
     """Return how the names begin of the entries with the calls that a step has enqueued."""
     return f"{ENQUEUED}{digest(step)} "
+
+
+def enqueued_ids(entries: Entries) -> dict[str, list[str]]:
+    """Return the ids of the calls that each step has recorded, by the `enqueued_by` of that step."""
+    found: defaultdict[str, list[str]] = defaultdict(list)
+    for name in sorted(name for name in entries if name.startswith(ENQUEUED)):
+        calls: list[list[Any]] = msgspec.json.decode(entries[name].payload) or []
+        found[f"{name.rpartition(' ')[0]} "] += [call[0] for call in calls]
+    return found
 
 
 def with_handles(value: Any, runtime: JobRuntime) -> Any:

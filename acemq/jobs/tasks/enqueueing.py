@@ -77,9 +77,9 @@ class JobHandle[R = Any]:
         return await self._runtime.get(self.id)
 
     @needs_await("BlockingJobs(jobs).cancel(handle.id, by=…)")
-    async def cancel(self, *, by: str = "code", note: str = "") -> CancelResult:
-        """Cancel the job. A running one is asked to stop, wherever it runs."""
-        return await self._runtime.cancel(self.id, by, note)
+    async def cancel(self, *, by: str = "code", note: str = "", children: bool = False) -> CancelResult:
+        """Cancel the job, as `Jobs.cancel` does. A running one is asked to stop, wherever it runs."""
+        return await self._runtime.cancel(self.id, by, note, children=children)
 
     async def wait(self, timeout: Duration | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`.

@@ -14,6 +14,7 @@ from acemq._util.aio import Portal, is_running_on
 from acemq._util.aio.forks import after_fork
 from acemq._util.aio.greenlets import expecting_real_threads
 from acemq._util.aio.no_loop import run_at_once
+from acemq._util.checks import check_kind
 from acemq._util.inspection import implements
 from acemq.codec import Codecs
 from acemq.core.clock import Clock, sleep
@@ -21,19 +22,20 @@ from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
 from acemq.core.run_transaction import RunTransaction
 from acemq.engine.telemetry import Reporter
 from acemq.errors import LoopError, StoreError, StoreUnavailableError
-from acemq.jobs.formats.saga_log import is_saga
+from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
-from acemq.jobs.stores.port import JoiningJobStore
-from acemq.jobs.stores.saga_marks import has_begun
+from acemq.jobs.stores.port import JoiningJobStore, TransactionalJobWriter
+from acemq.jobs.tasks.cancels import cancel_now, job_for_children
 from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.records import readable
+from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
 from acemq.jobs.tasks.telemetry import JobTelemetry
-from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
+from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, CancelResult, JobRecord, JobStoreCapabilities, NewJob, RateLimit
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 log = logging.getLogger("acemq")
@@ -242,8 +244,9 @@ class JobRuntime:
         record = await (await self.opened()).get(job_id)
         return None if record is None else readable(record, self.tasks)
 
-    async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
+    async def cancel(self, job_id: str, by: str | Actor, note: str, *, children: bool) -> CancelResult:
         checked = check_id(job_id), actor_of(by), check_note(note)
+        check_kind("children", children, bool)
         store = self.store_loop.store
         if (joined := self.transaction_to_join()) is not None and implements(store, JoiningJobStore):
             result = await joined.write(lambda within: store.cancel_in_sync(within, *checked))
@@ -251,10 +254,26 @@ class JobRuntime:
                 joined.changed_jobs.add(job_id)
             if result is CancelResult.REQUESTED:
                 joined.after_commit.append(partial(self._follow_up_cancel, job_id, is_plain=joined.loop is None))
+            if children:
+                await self._cancel_children_in(joined, *checked)
             return result
         if (watcher := self.watcher) is not None:
             watcher.before_cancel()
-        return await cancel_now(await self.opened(), *checked)
+        result = await cancel_now(await self.opened(), *checked)
+        if children and (jobs := await self._jobs_for_children(*checked)):
+            await try_again(partial(self.store.insert, jobs, repeated=True), self.clock)
+        return result
+
+    async def _jobs_for_children(self, job_id: str, actor: Actor, note: str) -> list[NewJob]:
+        parent = await (await self.opened()).get(job_id)
+        return [] if parent is None else [job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)]
+
+    async def _cancel_children_in(self, joined: RunTransaction, job_id: str, actor: Actor, note: str) -> None:
+        """The read misses a job that this transaction has enqueued, but such a job has no children."""
+        read = partial(self._jobs_for_children, job_id, actor, note)
+        if jobs := self.call_from_thread(read) if joined.loop is None else await read():
+            writer = cast("TransactionalJobWriter", self.store_loop.store)
+            await joined.write(lambda within: writer.insert_in_sync(within, jobs))
 
     async def _follow_up_cancel(self, job_id: str, *, is_plain: bool) -> None:
         """A worker that has no room for a job makes no fetch, so its running job would not hear of the cancel."""
@@ -271,19 +290,6 @@ class JobRuntime:
                 await follow_up()
         except (StoreError, LoopError) as error:
             log.warning("job %s hears of its cancel only at the next fetch of a worker: %s", job_id, error)
-
-
-async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
-    result = await store.cancel(job_id, actor, note)
-    if result is CancelResult.DONE and await _has_begun_saga(store, job_id):
-        # A worker undoes a saga that comes back from a cancel.
-        return CancelResult.REQUESTED if (await store.requeue([job_id], Requeue(), actor)).affected else result
-    return result
-
-
-async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
-    job = await store.get(job_id)
-    return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
 
 
 class _StoreInAnyLoop:

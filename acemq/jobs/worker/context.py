@@ -14,6 +14,7 @@ from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.workflow.child_cancels import make_cancel_task
 from acemq.jobs.worker.workflow.child_jobs import make_wake_task
 
 
@@ -61,8 +62,8 @@ class WorkerContext:
         return self.describe().id
 
     @cached_property
-    def wake_task(self) -> Task[..., Any]:
-        return make_wake_task(self)
+    def built_in_tasks(self) -> dict[str, Task[..., Any]]:
+        return {task.name: task for task in (make_wake_task(self), make_cancel_task(self))}
 
     @property
     def loop_ends(self) -> bool:

@@ -31,7 +31,7 @@ from acemq.core.transport import NotConnected
 from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.stores import StartingFetches
-from acemq.jobs.stores.signals import WAKE_TASK
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
@@ -126,7 +126,7 @@ class JobFetcher:
             worker=worker.id,
             node=worker.node,
             queues=worker.queues,
-            tasks=tasks | {WAKE_TASK},
+            tasks=tasks | BUILT_IN_TASKS,
             most=min(self._room, MAX_JOBS_PER_FETCH),
             lease=self._settings.fetch_lease,
             rotation=self._rotation,

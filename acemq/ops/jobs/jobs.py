@@ -62,6 +62,7 @@ SKIP_REASONS = {
     "referred_to": "an unfinished job may still need its result; let that one end, or purge this one by its id",
 }
 """Explanations of the keys of `Acted.skipped`."""
+CHILDREN_FOLLOW = "A worker of its queue cancels its unfinished children, except those with a dedupe key."
 
 
 class JobDetails(NamedTuple):
@@ -166,8 +167,8 @@ async def result_text(jobs: Jobs, job_id: str) -> str | None:
         return kept.value.payload
 
 
-async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResult:
-    return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note)
+async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str, children: bool = False) -> CancelResult:
+    return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note, children=children)
 
 
 async def describe_cancelled(jobs: Jobs, job_id: str) -> str:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
+from itertools import batched
 from typing import Any, NoReturn, cast
 
 from acemq._util.aio import wait_until_done
@@ -11,7 +12,11 @@ from acemq.errors import CapabilityError, LeaseLostError, StoreError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.stores.port import FrameworkJobStore, TransactionalSteps, WriteWatch
+from acemq.jobs.stores.signals import as_entry
+from acemq.jobs.tasks.child_records import enqueued_by
 from acemq.jobs.values import EncodedResult, Succeed
+from acemq.jobs.worker.workflow.child_ids import MAX_IDS_PER_ENTRY
+from acemq.jobs.worker.workflow.journal import MAX_CHILDREN_IN_STAMP
 lazy from acemq.jobs.worker.handling.job_run import JobRun
 lazy from acemq.jobs.worker.handling.session_writes import SessionWatch
 lazy from acemq.patterns.once.place import Place
@@ -84,8 +89,12 @@ class StepRecord(Record):
 
     def write(self, result: object, within: Any) -> None:
         self._sent = self._encode(result, self._journal.stamp(self.children))
-        if not self._store.record_step_in_sync(within, self._journal.job, self._name, self._sent):
-            self._journal.lose_job()
+        # The stamp has no room for more ids, but a cancel must find every child.
+        parts = batched(self.children[MAX_CHILDREN_IN_STAMP:], MAX_IDS_PER_ENTRY, strict=False)
+        others = {enqueued_by(self._name) + ids[0]: as_entry([[each] for each in ids]) for ids in parts}
+        for name, entry in {**others, self._name: self._sent}.items():
+            if not self._store.record_step_in_sync(within, self._journal.job, name, entry):
+                self._journal.lose_job()
 
     async def note_commit(self, place: Place) -> None:
         await place.await_on_loop(self._add(self._sent))

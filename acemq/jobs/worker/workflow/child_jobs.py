@@ -107,7 +107,7 @@ class AwaitedJobs:
         parent = self._run.job
         # After a wake, a dead job may be requeued, and then needs another one.
         job_id = derived_job_id(f"{parent.job.id} {self._signal} {self._wakes}", parent.created_at)
-        task = self._worker.wake_task.options(queue=parent.queue, priority=parent.priority)
+        task = self._worker.built_in_tasks[WAKE_TASK].options(queue=parent.queue, priority=parent.priority)
         job = task.call(parent.job.id, self._signal, self._wakes).job(job_id, {})
         job = replace(job, after=tuple(self.children.left), after_end=True)
         if len(signals_for(self._signal, self._journal.entries)) > self._wakes:  # It has come since `collect`.

@@ -2,7 +2,7 @@
 
 local MAX_EXAMINED_PER_STEP = 1000
 local MAX_POINTS_PER_STEP = 2000
-local WAKE_TASK = 'acemq.wake' -- every worker runs it
+local BUILT_IN_TASKS = { ['acemq.wake'] = true, ['acemq.cancel'] = true } -- every worker runs them
 
 -- What is shown has fields that are not stored.
 local function copy(record)
@@ -32,7 +32,7 @@ local function is_served(job)
       served_by[id] = { node = record.node, queues = set_of(record.queues), tasks = set_of(record.tasks) }
     end
     local worker = served_by[id]
-    local has_task = worker.tasks[job.task] or job.task == WAKE_TASK
+    local has_task = worker.tasks[job.task] or BUILT_IN_TASKS[job.task]
     if worker.queues[job.queue] and has_task and (job.node == '' or job.node == worker.node) then
       return true
     end

@@ -1,0 +1,46 @@
+"""The cancel of one job, and the job that cancels its children."""
+
+import msgspec
+
+from acemq.core.retry import RetryPolicy
+from acemq.jobs.formats.saga_log import is_saga
+from acemq.jobs.limits import PRIORITIES
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.saga_marks import has_begun
+from acemq.jobs.stores.signals import CANCEL_TASK
+from acemq.jobs.values import Actor, CancelResult, JobRecord, NewJob, Requeue
+
+CANCEL_RETRY = RetryPolicy.exponential(1_000, first=1, ceiling=60)
+"""Only the store can fail such a job, and the children would run on without it."""
+
+
+async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
+    result = await store.cancel(job_id, actor, note)
+    if result is CancelResult.DONE and await _has_begun_saga(store, job_id):
+        # A worker undoes a saga that comes back from a cancel.
+        return CancelResult.REQUESTED if (await store.requeue([job_id], Requeue(), actor)).affected else result
+    return result
+
+
+async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
+    job = await store.get(job_id)
+    return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
+
+
+def job_for_children(parent: JobRecord, actor: Actor, note: str, *, id: str, queue: str) -> NewJob:
+    """Return a job of `CANCEL_TASK`. It waits for the end of the parent, which then can add no further child.
+
+    Its arguments are plain JSON, so that programs without the codec of the workers can write them.
+    """
+    after = () if parent.finished_at else (parent.id,)
+    return NewJob(
+        id=id,
+        task=CANCEL_TASK,
+        queue=queue,
+        priority=max(PRIORITIES),
+        payload=msgspec.json.encode({"job_id": parent.id, "actor": actor, "note": note}).decode(),
+        max_attempts=CANCEL_RETRY.max_attempts,
+        retry_after_crash=True,
+        after=after,
+        after_end=bool(after),
+    )
