@@ -18,6 +18,7 @@ from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.signals import JobWait
 from acemq.jobs.tasks.snooze import JobSnooze
 from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
+from acemq.jobs.tasks.watching import JobUpdate
 from acemq.jobs.values import (
     Acted,
     Actor,
@@ -85,6 +86,7 @@ __all__ = [
     "JobSnooze",
     "JobState",
     "JobStep",
+    "JobUpdate",
     "JobView",
     "JobWait",
     "Jobs",

@@ -1,6 +1,6 @@
 """Jobs for programs without an event loop."""
 
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from typing import Any, Self, overload
 
 from acemq._util.aio.daemons import is_in_last_finalizer
@@ -12,6 +12,7 @@ from acemq.jobs.limits import check_batch
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call, ConfiguredTask
+from acemq.jobs.tasks.watching import JobUpdate
 from acemq.jobs.values import CancelResult, JobRecord
 
 
@@ -77,6 +78,12 @@ class BlockingJobs:
         """Wait for the job, and return what its handler has returned. Raises what `JobHandle.result` does."""
         _check_handle(handle)
         return self.run(lambda _: handle.result(timeout))
+
+    def watch(self, handle: JobHandle) -> Iterator[JobUpdate]:
+        """Yield how far the job has come, as `JobHandle.watch` does."""
+        _check_handle(handle)
+        updates = handle.watch()
+        return iter(lambda: self.run(lambda _: anext(updates, None)), None)
 
     def run[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""

@@ -123,7 +123,15 @@ def job_facts(details: JobDetails) -> Facts:
 
 
 def _wait_facts(wait: JobWait) -> Facts:
-    return [("waits for", awaited(wait)), ("since", wait.since), ("until", wait.until or "no timeout")]
+    counts = (
+        None if not wait.jobs else f"{wait.done:,} of {wait.jobs:,} done" + f", {wait.dead:,} dead" * bool(wait.dead)
+    )
+    return [
+        ("waits for", awaited(wait)),
+        ("children", counts),
+        ("since", wait.since),
+        ("until", wait.until or "no timeout"),
+    ]
 
 
 def awaited(wait: JobWait) -> str:

@@ -8,6 +8,7 @@ import pytest
 
 from acemq import Ack, FatalError
 from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import JobContext
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
 from tests.cli.terminal import CTRL_C, Pty
@@ -16,7 +17,7 @@ from tests.waiting import until_async
 PROGRAM = """
 import asyncio, contextlib, os
 from acemq import DbJobStore
-from acemq.jobs import Jobs
+from acemq.jobs import JobContext, Jobs
 
 jobs = Jobs(DbJobStore(os.environ["ACEMQ_DATABASE_URL"]))
 
@@ -120,3 +121,22 @@ async def test_a_drain_that_would_outlast_the_kill_is_refused_before_the_store_o
         assert terminal.ended() != ExitCode.DONE
     assert "a stop can take 35 s" in terminal.output
     assert not (tmp_path / "jobs.db").exists()
+
+
+async def test_a_workflow_shows_its_children_and_is_cancelled_with_them(jobs):
+    child = jobs.task("child")(lambda number: None)
+
+    @jobs.task("parent")
+    async def parent(job: JobContext):
+        calls = [child.call(0), *(child.options(delay=3600).call(number) for number in (1, 2))]
+        await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, calls))
+
+    handle = await parent.enqueue()
+    await jobs.run("default", until_idle=True)
+    assert "1 of 3 done" in (await run("show", handle.id)).out
+    assert (await run("cancel", "--task", "parent", "--children", "--yes")).code == ExitCode.USAGE
+    for said in ("The job is cancelled", "The job had ended"):
+        ended = await run("cancel", handle.id, "--children")
+        assert (ended.code, said in ended.out, "unfinished children" in ended.out) == (0, True, True)
+    await jobs.run("default", until_idle=True)
+    assert sorted(job.task for job in (await jobs.dead.page()).rows) == ["child", "child", "parent"]

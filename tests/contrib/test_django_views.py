@@ -60,3 +60,37 @@ def test_a_view_waits_for_the_lock_of_sqlite_and_locks_no_fetched_job(database, 
     call = "save_beside_a_writer" if database == "sqlite" else "cancel_and_pause_fetched_jobs"
     migrate = "from django.core.management import call_command; call_command('migrate')"
     shell(new_database(request, database), f"{migrate}; from depot import locks; locks.{call}()")
+
+
+PARENT = """
+from acemq.contrib.django import *
+from acemq.jobs import BlockingJobs, JobContext
+from django.db import transaction
+
+jobs = get_jobs()
+child = jobs.task("child")(lambda: None).options(delay=3600)
+
+@jobs.task("parent")
+def parent(job: JobContext):
+    job.wait_for_jobs_sync("all", [job.step_sync("start", child.enqueue_sync)])
+
+def work():
+    BlockingJobs(jobs).run(lambda _: jobs.run("default", until_idle=True))
+    print("dead", len(call_jobs(lambda jobs: jobs.dead.page()).rows))
+
+handle = enqueue(parent)
+work()
+print("waits for", call_jobs(lambda jobs: jobs.read.waits(handle.id))[0].jobs)
+for rolls_back in (True, False):
+    with transaction.atomic():
+        cancel(handle, children=True)
+        transaction.set_rollback(rolls_back)
+    work()
+"""
+
+
+@pytest.mark.full
+def test_a_cancel_with_children_commits_with_the_view(request):
+    manage(url := new_database(request, "sqlite"), "migrate", "--run-syncdb")
+    lines = [line for line in shell(url, PARENT).splitlines() if line.startswith(("dead", "waits"))]
+    assert lines == ["dead 0", "waits for 1", "dead 0", "dead 2"]

@@ -6,8 +6,8 @@ from typing import assert_type
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import RetryPolicy
-from acemq.jobs import JobContext, JobHandle, Jobs, Rate
+from acemq import JobFailedError, RetryPolicy
+from acemq.jobs import Call, JobContext, JobHandle, Jobs, JobUpdate, Rate
 
 
 async def charge(amount: int, *, name: str = "") -> float:
@@ -54,3 +54,15 @@ async def steps(job: JobContext) -> None:
 
     await job.step("d", charge, "1")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
     job.step_sync("e", render)  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
+
+
+async def children(jobs: Jobs, job: JobContext) -> None:
+    awaited, plain = jobs.task("a")(charge), jobs.task("b")(render)
+    assert_type(awaited.call(1), Call[float])
+    assert_type(plain.options(priority=1).call(1), Call[str])
+    handles = await jobs.enqueue_many([plain.call(1)])
+    assert_type(await job.wait_for_jobs("a", handles), list[str])
+    assert_type(await job.wait_for_jobs("b", handles, return_exceptions=True), list[str | JobFailedError])
+    assert_type(job.wait_for_jobs_sync("c", handles, return_exceptions=True), list[str | JobFailedError])
+    assert_type(await anext(handles[0].watch()), JobUpdate)
+    await jobs.enqueue_many([awaited.call(1), plain.call(1)])

@@ -222,7 +222,9 @@ async def _cancel_one(visit: Visit) -> Response:
     children = bool(visit.fields.text("children"))
     result = await ops.cancel(visit.jobs, id, by=visit.actor, note="", children=children)
     said = await ops.describe_cancelled(visit.jobs, id) if result is CancelResult.DONE else _CANCELLED[result]
-    return visit.done(address("jobs", id), f"{said} {ops.CHILDREN_FOLLOW}" if children else said)
+    if children and result is not CancelResult.UNKNOWN:
+        said = ops.CHILDREN_FOLLOW if result is CancelResult.TOO_LATE else f"{said} {ops.CHILDREN_FOLLOW}"
+    return visit.done(address("jobs", id), said)
 
 
 async def _reveal(visit: Visit) -> Response:

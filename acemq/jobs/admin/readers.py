@@ -8,8 +8,9 @@ from acemq._util.checks import check_count
 from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
-from acemq.jobs.admin.steps import JobStep, last_progress, steps_of
+from acemq.jobs.admin.steps import JobStep, steps_of
 from acemq.jobs.admin.timeline import TimelineEntry, read_timeline
+from acemq.jobs.formats.notes import last_progress, latest_progress
 from acemq.jobs.formats.saga_log import SagaProgress, is_saga, progress_of
 from acemq.jobs.limits import (
     KEY_LIMIT,
@@ -23,7 +24,8 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.stores.signals import signals_for
+from acemq.jobs.stores.signals import Entries, signals_for
+from acemq.jobs.tasks.child_counts import ChildCounter
 from acemq.jobs.tasks.records import readable, revealed
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import JobWait, open_waits
@@ -129,7 +131,8 @@ class JobReader:
         if job is None or job.finished_at:
             return []
         store = self._runtime.store
-        waits = open_waits(entries := await store.steps(job_id))
+        entries = await store.steps(job_id)
+        waits = [await self._with_counts(each, job, entries) for each in open_waits(entries)]
         if job.view is JobView.SUSPENDED or not waits:
             return waits
         # The job is due or runs, so a wait may have an end that is not recorded yet.
@@ -137,14 +140,18 @@ class JobReader:
         unanswered = (each for each in waits if each.signals or not signals_for(each.name, entries))
         return [each for each in unanswered if each.until is None or each.until > now]
 
+    async def _with_counts(self, wait: JobWait, job: JobRecord, entries: Entries) -> JobWait:
+        if wait.jobs and (counts := await ChildCounter(job, entries, wait.name, wait.jobs).count(self._runtime.store)):
+            return msgspec.structs.replace(wait, done=counts[0], dead=counts[1])
+        return wait
+
     async def progress(self, job_id: str) -> Progress | None:
         """Return the last report of `job.progress`. The job's record can lack a report made just before a wait."""
         if (job := await self._runtime.get(job_id)) is None:
             return None
-        of_run = Progress(job.progress, job.progress_note)
-        if of_run != Progress() and job.view is not JobView.SUSPENDED:
+        if job.view is not JobView.SUSPENDED and (of_run := latest_progress(job, None)):
             return of_run
-        return last_progress(await self._runtime.store.steps(job_id)) or (None if of_run == Progress() else of_run)
+        return latest_progress(job, last_progress(await self._runtime.store.steps(job_id)))
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. The result is empty for an unknown job."""

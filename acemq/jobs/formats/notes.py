@@ -11,7 +11,7 @@ from typing import Literal
 import msgspec
 
 from acemq.jobs.stores.signals import ENDED, NOTES, TIMED_OUT, Entries, signal_entry
-from acemq.jobs.values import EncodedResult
+from acemq.jobs.values import EncodedResult, JobRecord, JobView, Progress
 
 type NoteKind = Literal[
     "called", "seen", "failed", "cancelled", "timers", "excused", "withdrawn", "retry", "cut off", "progress", "plan"
@@ -119,6 +119,19 @@ def notes_of(entries: Entries, *, with_repaired: bool = False) -> list[Note]:
     withdrawals = (note for note in notes if note.kind == "withdrawn")
     withdrawn = {int(note.name) for note in withdrawals if not (with_repaired and note.is_repair)}
     return sorted((note for note in notes if note.number not in withdrawn), key=attrgetter("number"))
+
+
+def last_progress(entries: Entries) -> Progress | None:
+    notes = [note for note in notes_of(entries) if note.kind == "progress"]
+    return msgspec.json.decode(notes[-1].data.payload, type=Progress) if notes else None
+
+
+def latest_progress(job: JobRecord, before_wait: Progress | None) -> Progress | None:
+    """The job's record can lack a report that was made just before a wait."""
+    of_run = Progress(job.progress, job.progress_note)
+    if of_run == Progress():
+        return before_wait
+    return before_wait or of_run if job.view is JobView.SUSPENDED else of_run
 
 
 def plan_repetition(notes: Sequence[Note], failures: Sequence[Note]) -> tuple[set[str], list[Note]]:

@@ -419,6 +419,17 @@ class JobStateReader(Protocol):
         ...
 
 
+class DependencyCounter(Protocol):
+    """An optional method. Without it, the children of a wait count only once its workflow has collected them."""
+
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        """Return how many dependencies of a waiting job have not succeeded, and how many of those are dead.
+
+        Both are 0 if the job is unknown, or if its wait has ended.
+        """
+        ...
+
+
 class StandbyHeartbeats(Protocol):
     """An optional method. Without it, handlers that use up connections or the event loop can cost a worker its jobs."""
 

@@ -41,6 +41,7 @@ from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
+from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
@@ -123,6 +124,19 @@ class JobHandle[R = Any]:
             )
         return cast("R", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
 
+    def watch(self) -> AsyncGenerator[JobUpdate]:
+        """Yield how far the job has come, at once and after each change, until it has succeeded or is dead.
+
+        It polls as `wait` does, so it can be one second late, and can miss a state that lasts less. It raises as `wait`
+        does, and `LookupError` if the job is not in the store.
+        """
+
+        async def poll(read: Callable[[JobStore], Awaitable[JobUpdate | None]]) -> JobUpdate:
+            async with self._waiting(None):
+                return await self._poll(read)
+
+        return JobWatch(self._read, poll)
+
     @asynccontextmanager
     async def _waiting(self, timeout: Duration | None) -> AsyncGenerator[None]:
         """Within a job, one read comes before the timeout, so that a slow store cannot hide a forbidden wait."""
@@ -153,16 +167,19 @@ class JobHandle[R = Any]:
             pause = min(pause * 1.5, longest)
 
     async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
-        caller = CURRENT_JOB.get()
-        is_state_enough = caller is None and implements(store, JobStateReader)
+        is_state_enough = CURRENT_JOB.get() is None and implements(store, JobStateReader)
         if is_state_enough and await cast("JobStateReader", store).state_of_job(self.id) not in (None, *_ENDED):
             return None
+        record = await self._read(store, is_waiting=True)
+        return record if record.state in _ENDED else None
+
+    async def _read(self, store: JobStore, is_waiting: bool) -> JobRecord:
         if (record := await self.get()) is None:
             raise LookupError(f"job {self.id} is not in the store; ended jobs are deleted after a time")
-        if record.state in _ENDED:
+        if record.state in _ENDED or not is_waiting or (caller := CURRENT_JOB.get()) is None:
             return record
         # A queue of another store may have the same name.
-        if caller is not None and run_of(caller).shares_worker_with(record) and await store.get(caller.id) is not None:
+        if run_of(caller).shares_worker_with(record) and await store.get(caller.id) is not None:
             raise FatalError(
                 f"a job of {caller.task!r} must not wait for one of {record.task!r}, because waiting jobs could fill "
                 f"each worker of queue {record.queue!r}; give the function a first parameter `job: "
@@ -170,7 +187,7 @@ class JobHandle[R = Any]:
                 "[task.call(…), …])` and `results = await job.wait_for_jobs('parts', handles)`. Or continue in a job "
                 f"with after=[handle], or give {record.task!r} a queue and a worker of its own"
             )
-        return None
+        return record
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self.task!r}>"

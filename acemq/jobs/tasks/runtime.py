@@ -43,9 +43,9 @@ log = logging.getLogger("acemq")
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 """These calls use only the connection of their caller."""
 _READS = frozenset({
-    "attempts", "audit", "breakers", "count", "faults", "get", "groups", "key_holder", "live_workers", "now",
-    "occurrences", "page", "queues", "results", "schedule", "schedules", "series", "state_of_job", "steps", "wait",
-    "watch", "workers",
+    "attempts", "audit", "breakers", "count", "count_dependencies", "faults", "get", "groups", "key_holder",
+    "live_workers", "now", "occurrences", "page", "queues", "results", "schedule", "schedules", "series",
+    "state_of_job", "steps", "wait", "watch", "workers",
 })  # fmt: skip
 
 _runtimes: WeakSet[JobRuntime] = WeakSet()

@@ -48,6 +48,10 @@ class JobWait(msgspec.Struct, frozen=True):
     """The signals that it has named with `signal=` or `wait_for_any`."""
     jobs: int | None = None
     """The number of jobs for which it waits."""
+    done: int = 0
+    """So many of these jobs have succeeded."""
+    dead: int = 0
+    """So many of these jobs are dead."""
 
     @property
     def signal_names(self) -> tuple[str, ...]:

@@ -39,6 +39,11 @@ class MemoryReading:
         row = self._data.find(job_id)
         return None if row is None else self._record(row, now)
 
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        self._data.now()
+        row = self._data.find(job_id)
+        return (0, 0) if row is None else (len(row.unmet or ()), len(row.failed or ()))
+
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         self._data.now()
         row = self._data.find(job_id)

@@ -50,6 +50,10 @@ class RedisJobReading:
     async def state_of_job(self, job_id: str) -> JobState | None:
         return next(map(JobState, await self._runner.step("state", id=job_id)), None)
 
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        unmet, dead = await self._runner.step("count_dependencies", id=job_id)
+        return unmet, dead
+
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return [as_read(from_lua(AttemptRecord, each)) for each in await self._runner.step("attempts", id=job_id)]
 

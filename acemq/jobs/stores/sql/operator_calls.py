@@ -24,6 +24,7 @@ from acemq.jobs.stores.sql.results import (
 )
 from acemq.jobs.stores.sql.rows import to_time
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.waits import count_dependencies
 from acemq.jobs.values import (
     Acted,
     Actor,
@@ -101,6 +102,9 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
 
     async def state_of_job(self, job_id: str) -> JobState | None:
         return await self._runner.read(partial(reading.state, job_id=job_id))
+
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        return await self._runner.read(partial(count_dependencies, job_id=job_id))
 
     async def key_holder(self, task: str, key: str) -> str | None:
         return await self._runner.read(partial(reading.key_holder, task=task, key=key))

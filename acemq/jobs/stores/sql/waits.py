@@ -85,6 +85,13 @@ def read_dependencies(tx: JobTransaction, rows: Sequence[Row]) -> dict[str, dict
     return found
 
 
+def count_dependencies(tx: JobTransaction, job_id: str) -> tuple[int, int]:
+    w = tx.tables.waits
+    found = sa.select(w.c.failed, sa.func.count().label("jobs")).where(w.c.job_id == job_id).group_by(w.c.failed)
+    counts = {row["failed"]: row["jobs"] for row in tx.all(found)}
+    return sum(counts.values()), counts.get(1, 0)
+
+
 def renew_waits(tx: JobTransaction, dependencies: Mapping[str, Mapping[str, Place | None]]) -> None:
     """Forget the deleted dependencies of jobs, and look at the others again: one may have been committed late."""
     waits = [(job, parent, place) for job, places in dependencies.items() for parent, place in places.items()]

@@ -15,11 +15,12 @@ from acemq.errors import (
     StoreFullError,
     UnreadableResultError,
 )
-from acemq.jobs.formats.ids import derived_job_id, digest
+from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.stores import SignalReceiver
-from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
+from acemq.jobs.stores.signals import WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
+from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
 from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, with_handles
 from acemq.jobs.tasks.context import WaitRequest
 from acemq.jobs.tasks.deaths import error_line
@@ -40,7 +41,7 @@ class AwaitedJobs:
         wait = request.name
         handles: list[JobHandle] = with_handles(list(request.jobs or ()), worker.runtime)
         self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
-        self._signal = f"{PREFIX}jobs {digest(wait)}"
+        self._signal = wake_signal(wait)
         self._returns_exceptions = request.returns_exceptions
         self._wakes = 0
         self.end: WaitEnd | None = None
@@ -105,8 +106,7 @@ class AwaitedJobs:
     async def ask_for_wake(self) -> str:
         """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
         parent = self._run.job
-        # After a wake, a dead job may be requeued, and then needs another one.
-        job_id = derived_job_id(f"{parent.job.id} {self._signal} {self._wakes}", parent.created_at)
+        job_id = wake_job_id(parent.job.id, parent.created_at, self._wait, self._wakes)
         task = self._worker.built_in_tasks[WAKE_TASK].options(queue=parent.queue, priority=parent.priority)
         job = task.call(parent.job.id, self._signal, self._wakes).job(job_id, {})
         job = replace(job, after=tuple(self.children.left), after_end=True)

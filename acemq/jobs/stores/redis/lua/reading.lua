@@ -83,6 +83,11 @@ function steps.state(request)
   return { (Jobs:get(request.id) or NONE).state }
 end
 
+function steps.count_dependencies(request)
+  local job = Jobs:get(request.id) or NONE
+  return { job.unmet or 0, job.failed or 0 }
+end
+
 function steps.attempts(request)
   return map((Jobs:get(request.id) or NONE).attempts or NONE, function(fence)
     return Attempts:get(request.id .. ':' .. fence)

@@ -1,0 +1,163 @@
+"""A cancel with `children=True` reaches the jobs that the steps of a workflow have enqueued."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from acemq import ConfigurationError, EncryptedCodec, JsonCodec, Keyring, Saga
+from acemq.jobs import BlockingJobs, CancelResult, Dedupe, JobContext, JobFilter, Jobs, Place, Until, current_job
+from acemq.jobs.stores.signals import CANCEL_TASK
+from acemq.testing import JobsHarness
+from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.workflows.kills import open_world
+
+HOUR, DAY = timedelta(hours=1), timedelta(days=1)
+
+
+def family(jobs, do):
+    """A job of depth 0 does its work after a day. Any other has two children."""
+    leaf = jobs.task("leaf")(do).options(delay=DAY)
+
+    @jobs.task("parent", retry_after_crash=True)
+    async def parent(job: JobContext, name: str, depth: int, waits: bool = True):
+        calls = [parent.call(name + each, depth - 1, waits) if depth > 1 else leaf.call(name + each) for each in "12"]
+        children = await job.step("start", jobs.enqueue_many, calls)
+        if waits:
+            await job.wait_for_jobs("all", children)
+
+    return parent
+
+
+@pytest.mark.parametrize("kind", ["memory", *DATABASES, "redis"])
+async def test_all_depths_are_cancelled_and_other_workflows_go_on(request, kind):
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        jobs, parent = world.jobs, family(world.jobs, world.do)
+        withdrawn, kept = await parent.enqueue("a", 2), await parent.enqueue("b", 1)
+        await world.advance(HOUR)
+        assert await withdrawn.cancel(by="amy", note="mistake", children=True) is CancelResult.DONE
+        await world.run(kept)
+        dead = [(job.reason, job.cancel_requested_by, job.cancel_note) for job in (await jobs.dead.page()).rows]
+        assert (sorted(world.calls), dead) == (["b1", "b2"], [("cancelled", "amy", "mistake")] * 7)
+        assert not (await jobs.read.page(Place.ACTIVE)).rows
+
+
+async def test_without_the_option_the_children_go_on(world, jobs):
+    handle = await family(jobs, world.do).enqueue("a", 1)
+    await world.advance(HOUR)
+    await handle.cancel()
+    await world.advance(2 * DAY)
+    assert sorted(world.calls) == ["a1", "a2"]
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+async def test_the_children_of_jobs_that_have_ended_are_cancelled(crashes):
+    jobs, calls = Jobs("memory://"), []
+
+    async def do(what: str):
+        calls.append(what)
+
+    parent = family(jobs, do)
+    async with JobsHarness(jobs, crashes=crashes) as h:
+        handle = await parent.enqueue("a", 3, False)
+        await h.advance(HOUR)
+        result = await asyncio.to_thread(BlockingJobs(jobs).cancel, handle.id, by="amy", children=True)
+        await h.advance(2 * DAY)
+        assert (result, calls, len(await h.dead())) == (CancelResult.TOO_LATE, [], 8)
+
+
+async def test_children_without_their_own_cost_no_further_job(world, jobs, start):
+    child = jobs.task("child")(world.do)
+
+    async def handler(job: JobContext):
+        await job.step("start", jobs.enqueue_many, [child.call("done"), child.options(delay=DAY).call("late")])
+
+    await world.result(handle := await start(handler))
+    await world.advance(HOUR)
+    await handle.cancel(children=True)
+    await world.advance(2 * DAY)
+    assert (world.calls, (await jobs.read.count(Place.ARCHIVE, JobFilter(task=CANCEL_TASK))).value) == (["done"], 1)
+
+
+async def test_shared_children_and_jobs_that_it_only_waits_for_are_left(world, jobs, start):
+    child = jobs.task("child")(world.do).options(delay=DAY)
+    stranger = await child.enqueue("stranger")
+
+    async def find():
+        return child.handle(stranger.id)
+
+    async def handler(job: JobContext):
+        calls = [child.options(dedupe=Dedupe("k", Until.DONE)).call("shared"), child.call("own")]
+        children = await job.step("start", jobs.enqueue_many, calls)
+        await job.wait_for_jobs("all", [*children, await job.step("find", find)])
+
+    handle = await start(handler)
+    await world.advance(HOUR)
+    await handle.cancel(children=True)
+    await world.advance(2 * DAY)
+    assert sorted(world.calls) == ["shared", "stranger"]
+
+
+async def test_a_child_that_a_running_step_adds_after_the_cancel_is_cancelled(world, jobs, start):
+    child = jobs.task("child")(world.do).options(delay=DAY)
+
+    async def fan_out():
+        await child.enqueue("before")
+        assert await jobs.cancel(current_job().id, by="amy", children=True) is CancelResult.REQUESTED
+        await child.enqueue("after")
+        raise ConnectionError
+
+    async def handler(job: JobContext):
+        await job.step("start", fan_out)
+
+    await start(handler)
+    await world.advance(2 * DAY)
+    assert (world.calls, [job.reason for job in (await jobs.dead.page()).rows]) == ([], ["cancelled"] * 3)
+
+
+async def test_the_cancel_goes_on_after_a_failure_of_the_store(world, jobs):
+    handle = await family(jobs, world.do).enqueue("a", 2)
+    await world.advance(HOUR)
+    world.link.lost_once.add("insert")
+    await asyncio.gather(handle.cancel(children=True), world.clock.advance(timedelta(seconds=1)))
+    world.link.refused.add("cancel")
+    await world.advance(HOUR)
+    world.link.refused.clear()
+    await world.advance(2 * DAY)
+    assert (world.calls, {job.reason for job in (await jobs.dead.page()).rows}) == ([], {"cancelled"})
+
+
+async def test_the_jobs_that_undo_a_saga_are_left(world, jobs):
+    child = jobs.task("child")(world.do).options(delay=DAY)
+
+    async def ship(order: int) -> None:
+        await child.enqueue("ship")
+
+    async def recall(order: int) -> None:
+        await child.enqueue("recall")
+
+    async def wait(order: int) -> None:
+        await current_job().wait_for("arrival", None)
+
+    handle = await jobs.saga(Saga("order", int).step("ship", ship, compensate=recall).step("wait", wait)).enqueue(7)
+    await world.advance(HOUR)
+    assert await handle.cancel(children=True) is CancelResult.REQUESTED
+    await world.advance(2 * DAY)
+    assert ((await handle.get()).reason, world.calls) == ("compensated", ["recall"])
+
+
+async def test_a_program_without_the_codec_can_cancel():
+    async with open_world(codec=EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))) as world:
+        handle = await family(world.jobs, world.do).enqueue("a", 1)
+        await world.advance(HOUR)
+        await Jobs(world.link).cancel(handle.id, by="amy", children=True)
+        await world.advance(2 * DAY)
+        assert (world.calls, len((await world.jobs.dead.page()).rows)) == ([], 3)
+
+
+async def test_a_wrong_option_and_an_unknown_job_change_nothing(world, jobs):
+    handle = await family(jobs, world.do).enqueue("a", 1)
+    with pytest.raises(ConfigurationError, match="children"):
+        await handle.cancel(children="no")
+    assert await jobs.cancel("01900000-0000-7000-8000-000000000000", by="amy", children=True) is CancelResult.UNKNOWN
+    assert [job.id for job in (await jobs.read.page(Place.ACTIVE)).rows] == [handle.id]
