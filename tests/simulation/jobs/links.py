@@ -5,7 +5,7 @@ import json
 from functools import partial
 
 from acemq import NotWaitingError, StoreUnavailableError
-from acemq.jobs.stores.signals import TIMED_OUT
+from acemq.jobs.stores.signals import PREFIX, TIMED_OUT
 from tests.simulation.jobs.groups import record_turns
 from tests.simulation.jobs.history import Signalled
 from tests.simulation.jobs.world import seconds_of
@@ -29,7 +29,7 @@ class Link:
         """The store stays open for the other processes."""
 
     async def _call(self, call, *arguments, **options):
-        if call == "signal":
+        if call == "signal" and not arguments[0].name.startswith(PREFIX):
             return await self._signal(*arguments)
         answer = await getattr(self._world.store, call)(*arguments, **options)
         if call == "fetch":

@@ -19,6 +19,7 @@ class Process(BareProcess):
         self.link = FaultyLink(world, self.name, self._crash)
         self.frozen = Outage(self._freeze)
         self._program = Program(world, self.link, self.name, is_new=is_new, node=node, crash=self._crash)
+        self.jobs = self._program.jobs
         self._worker = None
 
     def _freeze(self, is_on):
@@ -59,8 +60,8 @@ class Process(BareProcess):
 class Supervisor:
     """Keeps one worker running on its node."""
 
-    def __init__(self, world, number):
-        self._world, self._node = world, f"p{number}"
+    def __init__(self, world, number, make_process=Process):
+        self._world, self._node, self._make_process = world, f"p{number}", make_process
         self.process = None
         self.is_new = False
         """Whether the next start is that of the new build."""
@@ -68,7 +69,7 @@ class Supervisor:
 
     async def supervise(self):
         for life in itertools.count(1):
-            self.process = Process(self._world, self._node, life, is_new=self.is_new)
+            self.process = self._make_process(self._world, self._node, life, is_new=self.is_new)
             with self._world.during("starting", self.process.name):
                 await self.process.start()
             await asyncio.wait((self.process.ended,))

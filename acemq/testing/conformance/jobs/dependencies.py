@@ -2,8 +2,9 @@
 
 import pytest
 
+from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError
-from acemq.jobs.stores import JobStore
+from acemq.jobs.stores import DependencyCounter, JobStore
 from acemq.jobs.values import (
     DeadReason,
     Dedupe,
@@ -19,6 +20,7 @@ from acemq.testing.conformance.jobs.bench import DAY, OPERATOR, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.locks import work_off
 from acemq.testing.conformance.jobs.runner import job_scenario
+from acemq.testing.conformance.runner import Undeclared
 
 
 async def states(bench: Bench, *ids: str) -> list[str | None]:
@@ -211,3 +213,33 @@ class DependencyScenarios(JobStoreHooks):
         await bench.succeed(await bench.run_one())
         records = [await bench.get(job) for job in sorted(await bench.run(9))]
         assert [(record.lock, record.after_end) for record in records] == [("a", True), (None, False)]
+
+    @job_scenario("J-222", "the dependencies of a waiting job are counted by their ends, also after a requeue")
+    async def test_j222_count_dependencies(self, bench: Bench) -> None:
+        if not implements(store := bench.store, DependencyCounter):
+            raise Undeclared("count_dependencies")
+
+        async def counts() -> tuple[int, int]:
+            await bench.fetch(tasks=["none"])
+            return await store.count_dependencies(last)
+
+        ids = [job_id for _ in range(3) for job_id in await bench.add()]
+        await bench.succeed(await bench.run_one())
+        (last,) = await bench.add(after=tuple(ids), after_end=True)
+        assert await counts() == (2, 0)
+        await bench.store.cancel(ids[2], OPERATOR)
+        assert await counts() == (2, 1)
+        await bench.store.requeue([ids[2]], Requeue(), OPERATOR)
+        assert await counts() == (2, 0)
+        await bench.store.cancel(ids[2], OPERATOR)
+        await bench.succeed(await bench.run_one())
+        assert await counts() == (0, 0)
+        assert await store.count_dependencies(bench.job().id) == (0, 0)
+
+    @job_scenario("J-223", "the record of a job keeps its dedupe key, by which a cancel knows a shared child")
+    async def test_j223_record_keeps_dedupe_key(self, bench: Bench) -> None:
+        (job_id,) = await bench.add(dedupe=Dedupe("k", Until.STARTED))
+        run = await bench.run_one()
+        assert (await bench.get(job_id)).dedupe_key == "k"
+        await bench.succeed(run)
+        assert (await bench.get(job_id)).dedupe_key == "k"
