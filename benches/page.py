@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches import backup, distant, drivers, growth
+from benches import backup, children, distant, drivers, growth
 from benches.results import Results, Spread, read, shown, two_digits
 from benches.targets import Target, Verdict
 
@@ -25,6 +25,7 @@ TITLES = {
     "groups": "Groups of jobs",
     "steps": "Steps",
     "waiting": "Jobs that wait",
+    "children": "Workflows with many children",
     "django": "Django tasks and child processes",
     "operating": "Reads of an operator",
     "deck": "The Deck",
@@ -196,6 +197,7 @@ _MAIN = {
     },
     "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
     "backup": {each.name: f"During a backup, {each.name}" for each in backup.TARGETS if each.promised},
+    "children": {each.name: f"Children: {each.name}" for each in children.TARGETS},
     "growth": _goals_of(growth.TARGETS),
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (
