@@ -202,13 +202,6 @@ async def test_a_subscription_is_cancelled_by_its_customer(snippet, clients):
     assert clients.calls == [("withdraw", "amy", 900)] * 3
 
 
-async def test_a_payday_sums_the_results_of_its_children(snippet, clients):
-    module = snippet("jobs/payday.py")
-    async with JobsHarness(module.jobs) as h:
-        await h.run(handle := await module.payday.enqueue(["amy", "cy"]))
-        assert await handle.result() == 500
-
-
 async def test_a_saga_refunds_what_it_cannot_ship(snippet, clients):
     async def ship(order_id: int) -> None:
         raise ConnectionError("no courier")

@@ -35,9 +35,6 @@ class Bank:
             raise self.RefusedError(account)
         calls.append(("deposit", account, cents))
 
-    async def pay_out(self, seller: str) -> int:
-        return 100 * len(seller)
-
 
 class Warehouse:
     async def reserve(self, order_id: int) -> None:
@@ -79,6 +76,15 @@ class Crawler:
         calls.append(("download", url))
 
 
+class Library:
+    async def save(self, tenant: str, texts: list[str]) -> None:
+        calls.append(("save", tenant, texts))
+
+    async def is_valid(self, row_id: int) -> bool:
+        return row_id % 2 == 0
+
+
+library = Library()
 mailer, phone, payments, warehouse = Mailer(), Phone(), Payments(), Warehouse()
 bank = Bank()
 books, catalog, pdf, crawler = Books(), Catalog(), Pdf(), Crawler()

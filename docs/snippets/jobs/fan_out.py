@@ -1,0 +1,81 @@
+from datetime import timedelta
+
+import httpx
+from clients import library
+
+from acemq import ThrottledError
+from acemq.jobs import JobContext, Jobs, Rate
+
+jobs = Jobs("sqlite:///jobs.db")
+http = httpx.AsyncClient(base_url="https://model.example.org")
+DAY = timedelta(days=1)
+
+
+def tokens(page: str) -> int:
+    return len(page) // 4 + 1
+
+
+# [translate]
+@jobs.task(
+    "model.ask.v1",
+    queue="model",
+    keep_result=DAY,
+    retry_after_crash=True,
+    rate=Rate(800_000, per=60),
+    group_rate=Rate(50_000, per=60),
+)
+async def ask(page: str) -> str:
+    answer = await http.post("/translate", json={"text": page})
+    if answer.status_code == 429:  # This pauses only the job's tenant.
+        raise ThrottledError(retry_after=float(answer.headers["retry-after"]))
+    return answer.raise_for_status().text
+
+
+@jobs.task("document.v1", retry_after_crash=True)
+async def translate(job: JobContext, tenant: str, pages: list[str]) -> None:
+    calls = [
+        ask.options(group=tenant, cost=tokens(page)).call(page)
+        for page in pages
+    ]
+    children = await job.step("start", jobs.enqueue_many, calls)
+    outcomes = await job.wait_for_jobs(
+        "pages", children, return_exceptions=True
+    )
+    texts = [each for each in outcomes if isinstance(each, str)]
+    await job.step("save", library.save, tenant, texts)
+
+
+# [follow]
+async def follow(job_id: str) -> None:
+    async for update in translate.handle(job_id).watch():
+        print(f"{update.state}: {update.done} of {update.total}")
+
+
+# [withdraw]
+async def withdraw(job_id: str) -> None:
+    await jobs.cancel(job_id, by="customer", children=True)
+
+
+# [row]
+@jobs.task("row.check.v1", queue="rows", keep_result=DAY)
+async def check_row(row_id: int) -> bool:
+    return await library.is_valid(row_id)
+
+
+# [summary]
+@jobs.task("rows.part.v1", retry_after_crash=True, keep_result=DAY)
+async def check_part(job: JobContext, first: int, end: int) -> int:
+    calls = [check_row.call(row_id) for row_id in range(first, end)]
+    children = await job.step("start", jobs.enqueue_many, calls)
+    outcomes = await job.wait_for_jobs("rows", children, return_exceptions=True)
+    return outcomes.count(True)
+
+
+@jobs.task("rows.all.v1", retry_after_crash=True, keep_result=DAY)
+async def check_all(job: JobContext, rows: int) -> int:
+    calls = [
+        check_part.call(first, min(first + 1_000, rows))
+        for first in range(0, rows, 1_000)
+    ]
+    parts = await job.step("start", jobs.enqueue_many, calls)
+    return sum(await job.wait_for_jobs("parts", parts))

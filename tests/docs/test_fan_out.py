@@ -1,0 +1,55 @@
+"""The code on the page about fan-out does what the page says."""
+
+import asyncio
+import json
+
+import httpx
+import pytest
+
+from acemq.testing import JobsHarness
+
+
+@pytest.fixture
+def clients(snippet):
+    return snippet("jobs/clients.py")
+
+
+@pytest.fixture
+def module(snippet, clients):
+    """The model refuses the page `bad`, and throttles the first call for a page `busy`."""
+    module = snippet("jobs/fan_out.py")
+    module.asked = asked = []
+
+    def answer(request):
+        asked.append(page := json.loads(request.content)["text"])
+        if page == "busy" and asked.count(page) == 1:
+            return httpx.Response(429, headers={"retry-after": "600"})
+        return httpx.Response(400 if page == "bad" else 200, text=page.upper())
+
+    module.http = httpx.AsyncClient(transport=httpx.MockTransport(answer), base_url="https://model.example.org")
+    return module
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+async def test_a_document_is_saved_without_its_dead_page(module, clients, capsys, crashes):
+    async with JobsHarness(module.jobs, crashes=crashes) as h:
+        handle = await module.translate.enqueue("acme", ["a", "bad", "busy"])
+        await asyncio.gather(module.follow(handle.id), h.run(handle))
+    assert clients.calls[-1] == ("save", "acme", ["A", "BUSY"])
+    assert capsys.readouterr().out.endswith("succeeded: 2 of 3\n")
+
+
+async def test_a_withdrawn_document_makes_no_further_call(module, clients):
+    async with JobsHarness(module.jobs) as h:
+        handle = await module.translate.enqueue("acme", ["busy"])
+        await h.advance(60)
+        await module.withdraw(handle.id)
+        await h.advance(3_600)
+    assert (module.asked, clients.calls) == (["busy"], [])
+
+
+@pytest.mark.full
+async def test_the_summary_covers_all_parts(module):
+    async with JobsHarness(module.jobs) as h:
+        await h.run(handle := await module.check_all.enqueue(1_010))
+        assert await handle.result() == 505
