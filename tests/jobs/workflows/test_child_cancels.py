@@ -133,13 +133,13 @@ async def test_the_jobs_that_undo_a_saga_are_left(world, jobs):
     async def ship(order: int) -> None:
         await child.enqueue("ship")
 
-    async def recall(order: int) -> None:
+    async def recall(order: int, shipped: None) -> None:
         await child.enqueue("recall")
 
     async def wait(order: int) -> None:
         await current_job().wait_for("arrival", None)
 
-    handle = await jobs.saga(Saga("order", int).step("ship", ship, compensate=recall).step("wait", wait)).enqueue(7)
+    handle = await jobs.saga(Saga("order", int).step("ship", ship).undo(recall).step("wait", wait)).enqueue(7)
     await world.advance(HOUR)
     assert await handle.cancel(children=True) is CancelResult.REQUESTED
     await world.advance(2 * DAY)
