@@ -32,7 +32,7 @@ TARGETS: Sequence[Target] = (
 
 def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequence[Measure]:
     def measure(name: str, job: str, count: int, stores: Sequence[str] = _STORES) -> Measure:
-        task = Task(job=job, queue="bench", count=count, size=1_000, limit=150)
+        task = Task(job=job, queue="bench", count=count, size=1_000, limit=300)
         run = partial(run_on_store, places, redis, "acemq_children")
         return Measure(name=name, candidates={store: partial(run, store, task) for store in stores}, most_rounds=1)
 

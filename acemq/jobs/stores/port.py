@@ -419,6 +419,17 @@ class JobStateReader(Protocol):
         ...
 
 
+class BatchCanceller(Protocol):
+    """An optional method. Without it, the children of a workflow are cancelled one by one."""
+
+    async def cancel_unstarted(self, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
+        """Cancel those of at most 100 jobs that were never fetched, as `cancel` does, and return their ids.
+
+        It may leave out any job, such as one that another transaction has locked.
+        """
+        ...
+
+
 class DependencyCounter(Protocol):
     """An optional method. Without it, the children of a wait count only once its workflow has collected them."""
 

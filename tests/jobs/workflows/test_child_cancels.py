@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import ConfigurationError, EncryptedCodec, JsonCodec, Keyring, Saga
+from acemq.core.clock import sleep
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, JobContext, JobFilter, Jobs, Place, Until, current_job
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.testing import JobsHarness
@@ -96,6 +97,24 @@ async def test_shared_children_and_jobs_that_it_only_waits_for_are_left(world, j
     await handle.cancel(children=True)
     await world.advance(2 * DAY)
     assert sorted(world.calls) == ["shared", "stranger"]
+
+
+async def test_the_cancel_of_one_child_does_not_let_a_later_one_start(world, jobs, start):
+    child = jobs.task("child")(world.do)
+
+    async def handler(job: JobContext):
+        later = (child.options(after=[0], after_end=True).call("later") for _ in range(120))
+        await job.step("start", jobs.enqueue_many, [child.options(delay=DAY).call("first"), *later])
+
+    async def slow_cancel(*arguments):
+        await sleep(world.clock, 0.1)
+        return await world.link.store.cancel(*arguments)
+
+    await world.result(handle := await start(handler))
+    await handle.cancel(children=True)
+    world.link.cancel = slow_cancel
+    await world.advance(2 * DAY)
+    assert world.calls == []
 
 
 async def test_a_child_that_a_running_step_adds_after_the_cancel_is_cancelled(world, jobs, start):

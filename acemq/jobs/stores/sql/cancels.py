@@ -6,15 +6,15 @@ record its start or end, and all others with it. So it leaves a follow-up, which
 A saga that has begun must undo its steps. Its cancel in a caller's transaction or a follow-up therefore requeues it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
-from acemq.jobs.stores.sql.audit import write_audit
+from acemq.jobs.stores.sql.audit import audit_row, write_audit
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
-from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, to_headers
+from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, Values, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
 from acemq.jobs.values import Actor, CancelResult, DeadReason, Requeue
@@ -42,6 +42,22 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
         if _requeue_saga(tx, job_id, actor, may_have_unseen_runs=is_stale):
             return CancelResult.REQUESTED
     return result
+
+
+def cancel_unstarted(tx: JobTransaction, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
+    """It waits for no row, as the others would stay locked meanwhile."""
+    j = tx.tables.jobs
+    found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, ids))), skip=True)
+    rows = [row for row in found if row["state"] <= PENDING and not row["fence"] and row["cancel_at"] is None]
+    if cancelled := [row["id"] for row in rows]:
+        acts = [audit_row(tx, actor, "cancel", job_id, affected=[job_id], detail=note) for job_id in cancelled]
+        tx.insert(tx.tables.audit, acts)
+        tx.change(sa.update(j).where(tx.by_id(j, cancelled)).values(_request(tx, actor.by, note)))
+        ends = Ends(tx)
+        for row in rows:
+            ends.bury(row, DeadReason.CANCELLED)
+        ends.write()
+    return cancelled
 
 
 def follow_up(tx: JobTransaction, ids: Iterable[str]) -> set[str]:
@@ -85,11 +101,14 @@ def _requeue_saga(tx: JobTransaction, job_id: str, actor: Actor, *, may_have_uns
     return dead.requeue(tx, [job_id], Requeue(), actor).affected > 0
 
 
+def _request(tx: JobTransaction, by: str, note: str) -> Values:
+    return {"cancel_at": tx.now, "cancel_by": by, "cancel_note": storable(note) or None}
+
+
 def _cancel_locked(tx: JobTransaction, row: Row, by: str, note: str) -> CancelResult:
     j = tx.tables.jobs
     if row["cancel_at"] is None:
-        request = {"cancel_at": tx.now, "cancel_by": by, "cancel_note": storable(note) or None}
-        tx.change(sa.update(j).where(j.c.id == row["id"]).values(request))
+        tx.change(sa.update(j).where(j.c.id == row["id"]).values(_request(tx, by, note)))
     if row["state"] == RUNNING:
         return CancelResult.REQUESTED
     ends = Ends(tx)

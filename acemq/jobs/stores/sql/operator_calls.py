@@ -172,6 +172,9 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
         return await self._runner.run(partial(cancels.cancel, job_id=job_id, actor=actor, note=note))
 
+    async def cancel_unstarted(self, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
+        return await self._runner.run(partial(cancels.cancel_unstarted, ids=ids, actor=actor, note=note))
+
     async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
         return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))
 

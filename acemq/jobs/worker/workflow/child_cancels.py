@@ -5,10 +5,12 @@ from itertools import batched
 from typing import Any
 
 from acemq._util.aio import side_by_side
+from acemq._util.inspection import implements
 from acemq.codec import Codecs
 from acemq.jobs.formats.ids import derived_job_id
 from acemq.jobs.formats.saga_log import is_saga, log_of
 from acemq.jobs.limits import TIMEOUT
+from acemq.jobs.stores import BatchCanceller
 from acemq.jobs.stores.signals import CANCEL_TASK, PREFIX
 from acemq.jobs.tasks.arguments import Arguments
 from acemq.jobs.tasks.cancels import CANCEL_RETRY, cancel_now, job_for_children
@@ -40,6 +42,9 @@ class ChildCancels:
         # Another workflow may have got a child with a dedupe key as its own.
         children = [job for job in await self._read(ids) if job.dedupe_key is None]
         unfinished = [job.id for job in children if job.finished_at is None]
+        if unfinished and implements(store, BatchCanceller):
+            cancelled = set(await store.cancel_unstarted(unfinished, actor, note))
+            unfinished = [job_id for job_id in unfinished if job_id not in cancelled]
         await side_by_side(lambda each: cancel_now(store, each, actor, note), unfinished, most=MAX_HEAVY_CALLS_AT_ONCE)
         # A child may have run between the first read and its cancel.
         children = [*(job for job in children if job.finished_at), *await self._read(unfinished)]
@@ -59,7 +64,10 @@ class ChildCancels:
         return job.finished_at is None or (job.fence > 0 and bool(await self._children_of(job)))
 
     async def _children_of(self, job: JobRecord) -> list[str]:
-        """Return the ids of the jobs that its steps have enqueued, the oldest first. Those of an undo must run."""
+        """Return the ids of the jobs that its steps have enqueued. Those of an undo must run, and are left out.
+
+        The newest come first, as the cancel of an older one could release those behind its lock or after its end.
+        """
         entries = await self._worker.store.steps(job.id)
         log = log_of(entries) if is_saga(job) else []
         undos = {each.name for each in log if each.state in ("undone", "unresolved")}
@@ -71,7 +79,7 @@ class ChildCancels:
                 returned = unpack_handles(result, self._worker.runtime) or []
                 handles = [returned] if isinstance(returned, JobHandle) else returned
                 found.update((each.id for each in handles if each.was_new), stamp.children if stamp else ())
-        return sorted(found)
+        return sorted(found, reverse=True)
 
 
 def make_cancel_task(worker: WorkerContext) -> Task[..., Any]:

@@ -4,7 +4,7 @@ import pytest
 
 from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError
-from acemq.jobs.stores import DependencyCounter, JobStore
+from acemq.jobs.stores import BatchCanceller, DependencyCounter, JobStore
 from acemq.jobs.values import (
     DeadReason,
     Dedupe,
@@ -243,3 +243,22 @@ class DependencyScenarios(JobStoreHooks):
         assert (await bench.get(job_id)).dedupe_key == "k"
         await bench.succeed(run)
         assert (await bench.get(job_id)).dedupe_key == "k"
+
+    @job_scenario("J-224", "a cancel of several jobs takes only those that have never run, and audits each")
+    async def test_j224_cancel_unstarted(self, bench: Bench) -> None:
+        if not implements(store := bench.store, BatchCanceller):
+            raise Undeclared("cancel_unstarted")
+        (retrying,) = await bench.add()
+        await bench.fail(await bench.run_one())
+        (pending,) = await bench.add(lock="a")
+        (locked,) = await bench.add(lock="a")
+        (waiting,) = await bench.add(after=(retrying,))
+        (dependant,) = await bench.add(after=(pending,))
+        ids = [pending, locked, waiting]
+        assert sorted(await store.cancel_unstarted([retrying, *ids, bench.job().id], OPERATOR, "why")) == sorted(ids)
+        assert await states(bench, *ids, dependant) == ["cancelled", "cancelled", "cancelled", "dependency"]
+        for job_id in ids:
+            job = await bench.get(job_id)
+            assert (job.cancel_requested_by, job.cancel_note) == (OPERATOR.by, "why")
+            assert [act.action for act in (await bench.store.audit(None, 9, job_id)).rows] == ["cancel"]
+        assert (await bench.get(retrying)).state is JobState.PENDING
