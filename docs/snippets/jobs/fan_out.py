@@ -15,7 +15,7 @@ def tokens(page: str) -> int:
     return len(page) // 4 + 1
 
 
-# [translate]
+# [ask]
 @jobs.task(
     "model.ask.v1",
     queue="model",
@@ -31,6 +31,7 @@ async def ask(page: str) -> str:
     return answer.raise_for_status().text
 
 
+# [translate]
 @jobs.task("document.v1", retry_after_crash=True)
 async def translate(job: JobContext, tenant: str, pages: list[str]) -> None:
     calls = [
