@@ -1,7 +1,7 @@
 """The calls of a view. Each uses Django's connection, so within `transaction.atomic()` it commits with the data."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from typing import TypedDict, Unpack, cast, overload
+from typing import Any, TypedDict, Unpack, cast, overload
 from uuid import UUID
 
 from asgiref.sync import sync_to_async
@@ -49,7 +49,7 @@ def enqueue[**P](task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.
     return project_of_task(task).enqueue(task, *args, **kwargs)
 
 
-def enqueue_many(calls: Iterable[Call], *, backend: str = DEFAULT_BACKEND) -> list[JobHandle]:
+def enqueue_many[T = Any](calls: Iterable[Call[T]], *, backend: str = DEFAULT_BACKEND) -> list[JobHandle[T]]:
     """Store calls of tasks of `get_jobs()`, all or none, as `Jobs.enqueue_many` does, on Django's connection.
 
     Within `transaction.atomic()`, the jobs exist once that commits. Otherwise they are committed on return.
