@@ -1,7 +1,8 @@
 """Keeps a form from overwriting a value that its operator has not seen.
 
-The address of the form has the version that it has shown, and keeps it through errors. If the value has changed since,
-the page shows the present one with a box. A tick in that box sends the present version, which overrides the address.
+The address of the form has the version that it has shown, and keeps it through errors and the browser's Back. If the
+value has changed since, the page shows the present one with a box. A tick in that box sends the present version, which
+overrides the address.
 """
 
 from typing import NamedTuple

@@ -88,7 +88,7 @@ async def _correction(visit: Visit) -> Correction:
         try:
             return await find(name)
         except ConfigurationError:
-            if visit.request.method == "POST" and fingerprint_in(name):
+            if visit.fields.text("opened") and fingerprint_in(name):
                 with suppress(ConfigurationError):
                     if _is_successor((other := await find(id_in(name))).message, visit.fields):
                         return other
@@ -109,8 +109,9 @@ async def _present_body(visit: Visit, correction: Correction) -> PresentValue:
     message = correction.message
     # A message without an id gets another one at each look, so only the fingerprints are compared.
     name = visit.fields.required("id")
-    is_other = fingerprint_in(name) not in (None, fingerprint_in(message.reference))
-    return PresentValue(format_body(text), packed(message.reference), "id", name if is_other else None)
+    version = packed(message.reference)
+    seen = version if fingerprint_in(name) in (None, fingerprint_in(message.reference)) else name
+    return PresentValue(format_body(text), version, "id", seen if visit.fields.text("opened") else None)
 
 
 async def _correct_form(visit: Visit) -> ActForm:

@@ -79,6 +79,9 @@ async def ask(act: SingleAct, visit: Visit, trouble: Trouble | None = None) -> R
     form = await act.form(visit)
     if (present := form.present) is not None:
         form = msgspec.structs.replace(form, to=with_query(form.to, {present.field: present.seen or present.version}))
+        if present.seen is None and trouble is None:
+            # Back loads the page again, and restores the typed text. Only the address keeps the version of that text.
+            return redirect(visit.request, form.to)
     return visit.page("act.html", trouble.status if trouble else 200, form=form, trouble=trouble, preview=None)
 
 
