@@ -25,6 +25,7 @@ from acemq.deck.problems import trouble_of
 from acemq.deck.readings import SharedReadings
 from acemq.deck.responses import STATIC_FILES, render, static_file
 from acemq.deck.routes import REQUEST_SECONDS, DeckRoute, route_of
+from acemq.deck.services import redirect_to_owner
 from acemq.deck.visit import Visit
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
@@ -93,6 +94,8 @@ class Deck:
             async with asyncio.timeout(REQUEST_SECONDS):
                 form = await read_form(request) if route.method == "POST" else []
             visit = replace(visit, fields=FormFields([*read_query(request), *form]))
+            if elsewhere := redirect_to_owner(visit, names[0] if route.names_queue else visit.fields.text("source")):
+                return elsewhere
             if route.seconds is None:
                 return await self._long_requests.respond(visit, partial(_answer, route, visit, names))
             return await _answer(route, visit, names)

@@ -29,6 +29,8 @@ class DeckRoute(NamedTuple):
 
     `None`: it reads whole queues, so it runs as one of the `long_requests`.
     """
+    names_queue: bool = False
+    """Whether its first argument is a queue of the broker."""
 
 
 def _routes_of_acts() -> Iterator[DeckRoute]:
@@ -47,10 +49,10 @@ def _routes_of_acts() -> Iterator[DeckRoute]:
 ROUTES = (
     DeckRoute("GET", "/?", "view", overview.show),
     DeckRoute("GET", "/queues/jobs/(.+)", "view", job_queue.show, ONE_SOURCE_SECONDS),
-    DeckRoute("GET", "/queues/(?:broker|ordered)/(.+)", "view", queues.show_broker_queue),
+    DeckRoute("GET", "/queues/(?:broker|ordered)/(.+)", "view", queues.show_broker_queue, names_queue=True),
     DeckRoute("GET", "/queues/pipeline/(.+)", "view", queues.show_pipeline),
     DeckRoute("GET", "/dead", "view", dead.show, None),
-    DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message, None),
+    DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message, None, names_queue=True),
     DeckRoute("GET", "/jobs", "view", jobs.show_list, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/jobs/(.+)", "view", jobs.show_job, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/schedules", "view", schedules.show_list, ONE_SOURCE_SECONDS),

@@ -9,8 +9,11 @@ from starlette.responses import Response
 from starlette.routing import Mount, Route, Router
 from starlette.types import ASGIApp
 
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.deck.responses import redirect
+from acemq.deck.visit import Visit
 from acemq.ops.base.sources import Sources
+from acemq.ops.explain.receivers import Receivers
 
 
 def side_by_side(services: Sequence[Sources], title: str, deck_of: Callable[[Sources, str], ASGIApp]) -> ASGIApp:
@@ -26,3 +29,15 @@ def side_by_side(services: Sequence[Sources], title: str, deck_of: Callable[[Sou
         return Mount(f"/{service.service}", deck_of(replace(service, other_services=others), named))
 
     return Router([Route("/", to_first), *map(mounted, services)])
+
+
+def redirect_to_owner(visit: Visit, queue: str | None) -> Response | None:
+    """Lead a page about another service's queue to that service, which has its codec, its class and its audit."""
+    sources = visit.sources
+    if queue is None or not sources.other_services or visit.request.method == "POST":
+        return None
+    consumed = queue.rpartition(".")[0] if queue.endswith(DEAD_LETTER_SUFFIXES) else queue
+    owners = Receivers(sources.services, ()).services_of(consumed)
+    if not owners or sources.service in owners:
+        return None
+    return redirect(visit.request, visit.way_to(owners[0]) + visit.here())

@@ -31,6 +31,7 @@ from acemq.ops.messages.dead_letters import DeadLetter
 from acemq.ops.messages.references import fingerprint_in, id_in
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields. That of the handler's service can."
+_UNCHECKED_TICK = FormInput("unchecked", "Delete the original, although the new body is not checked", "tick")
 _UNREAD = (
     "A preview counts up to 10,000 messages that no other process is reading. Those behind them stay, and may match"
 )
@@ -125,6 +126,8 @@ async def _correct_form(visit: Visit) -> ActForm:
         with suppress(ConfigurationError):  # The page names this refusal.
             if await correction.body.unknown_fields(await correction.body.with_json(given.encode())):
                 inputs.append(FormInput("unknown", "Keep the fields that the handler does not have", "tick"))
+    if correction.body.handler is None:
+        inputs.append(_UNCHECKED_TICK)
     if message.needs_force:
         inputs.append(FORCE)
     opened = visit.fields.time("opened") or runtime_of(await visit.mq()).clock.now()
@@ -150,6 +153,8 @@ async def _correct(visit: Visit) -> Response:
         body = await correction.body.with_json(text.encode())
     if (unknown := await correction.body.unknown_fields(body)) and not visit.fields.text("unknown"):
         raise WrongField("body", f"{sentence(unknown_fields_text(unknown))} Nothing was changed.")
+    if correction.body.handler is None and not visit.fields.text(_UNCHECKED_TICK.name):
+        raise WrongField("body", f"{_UNCHECKED} To replace the original here, tick the box. Nothing was changed.")
     force = bool(visit.fields.text(FORCE.name))
     if correction.message.needs_force and not force:
         raise WrongField("body", "The work may be done or cancelled. To replay it, tick the box. Nothing was changed.")
