@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
 
 from acemq.deck import formats
-from acemq.deck.addresses import address, packed, root_of
+from acemq.deck.addresses import address, packed, path_of, root_of
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
 from acemq.ops import facts
@@ -80,6 +80,7 @@ def render(request: Request, template: str, status: int = 200, /, **values: obje
     text = _templates.get_template(template).render(
         {"root": root, "link": link, "time": time, "countdown": formats.countdown, "now": now},
         no_copy_text=NO_COPY_TEXT,
+        is_sent_form=request.method == "POST" and path_of(request).startswith("/acts/"),
         theme=theme if theme in THEMES else "system",
         **values,
     )

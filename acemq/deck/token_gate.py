@@ -4,7 +4,7 @@ import hmac
 import math
 import secrets
 from collections.abc import Mapping
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
@@ -36,8 +36,8 @@ class _DeckSession(NamedTuple):
 class TokenGate:
     """Lets operators who have the token pass. Its `operator_of` is the `authorize` of the Deck behind it.
 
-    Each process with the same token and role accepts the cookie, and a new token ends all sessions. A process keeps
-    only the cookies that have signed out there.
+    Each process with the same token and role accepts the cookie, and a new token ends all sessions. A process knows
+    only the sign-outs that it has seen, so it refuses a cookie that was made before its start.
     """
 
     def __init__(self, token: str, operator: Operator, *, asks: bool, title: str = "", clock: Clock = SYSTEM) -> None:
@@ -47,6 +47,7 @@ class TokenGate:
         self._asks = asks
         self._title = title
         self._clock = clock
+        self._began = _microseconds(clock.now())
         self._last_wrong = -math.inf
         self._signed_out: dict[str, int] = {}
         """The signatures of these cookies, with the times at which they expire."""
@@ -66,8 +67,11 @@ class TokenGate:
         signed, _, signature = request.cookies.get(_cookie_name(request), "").rpartition(".")
         if not hmac.compare_digest(_bytes(signature), _bytes(self._signature(signed))) or signature in self._signed_out:
             return None
-        end, _, name = signed.split(".", 2)
-        return _DeckSession(unquote(name), int(end), signature) if self._clock.now().timestamp() < int(end) else None
+        end, unique, name = signed.split(".", 2)
+        made = int(unique.partition("-")[2] or 0)
+        if made < self._began or self._clock.now().timestamp() >= int(end):
+            return None
+        return _DeckSession(unquote(name), int(end), signature)
 
     async def _respond(self, request: Request) -> Response | None:
         """Return `None` for a request that the Deck answers."""
@@ -124,8 +128,9 @@ class TokenGate:
 
     def _signed_in(self, request: Request, operator: Operator, to: str) -> Response:
         end = int((self._clock.now() + SESSION).timestamp())
-        # The random part tells this session from one that has signed out in the same second.
-        signed = f"{end}.{secrets.token_hex(8)}.{quote(operator.name, safe='')}"
+        made = max(_microseconds(self._clock.now()), self._began)  # The clock may have been set back.
+        # The random part tells this session from one that has signed out at the same time.
+        signed = f"{end}.{secrets.token_hex(8)}-{made}.{quote(operator.name, safe='')}"
         response = redirect(request, to)
         response.set_cookie(
             _cookie_name(request),
@@ -169,6 +174,10 @@ def _is_https(request: Request) -> bool:
     headers = request.headers
     told = (request.scope["scheme"], headers.get("x-forwarded-proto", ""), headers.get("origin", ""))
     return any(each.startswith("https") for each in told)
+
+
+def _microseconds(at: datetime) -> int:
+    return int(at.timestamp() * 1_000_000)
 
 
 def _as_query(fields: list[tuple[str, str]]) -> str:
