@@ -18,8 +18,10 @@ from acemq.jobs.admin.readers import check_filter
 from acemq.jobs.values import Cursor, JobFilter
 from acemq.jobs.values.job import DeadReason, JobState
 from acemq.ops.base.sources import reason_of
+from acemq.ops.jobs.job_search import error_in
 
-FILTER_FIELDS = JobFilter.__struct_fields__
+FILTER_FIELDS = tuple("where" if each == "error" else each for each in JobFilter.__struct_fields__)
+"""Jobs are filtered by their error as messages are, with `where=error~TEXT`."""
 _YEARS = range(1970, 9999)
 
 
@@ -59,7 +61,7 @@ class FormFields:
         return FormFields([*others, *(("id", packed(each)) for each in ticked.elements())])
 
     def where(self) -> tuple[str, ...]:
-        """Return the filters of messages. Older links have the fields `how` and `error-type` instead."""
+        """Return the filters in the fields `where`. Older links have the fields `how` and `error-type` instead."""
         named = (f"{name}={self.given[name]}" for name in ("how", "error-type") if name in self.given)
         typed = (value.strip() for name, value in self.pairs if name == "where")
         return tuple(dict.fromkeys(filter(None, (*named, *typed))))
@@ -98,8 +100,11 @@ class FormFields:
         given: dict[str, Any] = {name: text.strip() or None for name, text in self.only(*FILTER_FIELDS).items()}
         given |= {"reason": self.choice("reason", DeadReason), "state": self.choice("state", JobState)}
         given |= {name: self.time(name) for name in ("since", "until")}
+        given.pop("where", None)
+        with blaming("where"):
+            given["error"] = error_in(self.where())
         for name, value in given.items():
-            with blaming(name):
+            with blaming("where" if name == "error" else name):
                 check_filter(JobFilter(**{name: value}))
         return JobFilter(**given)
 

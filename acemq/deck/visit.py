@@ -18,9 +18,9 @@ from acemq.deck.formats import cut
 from acemq.deck.next_steps import section_of, step_of
 from acemq.deck.readings import COUNTS_KEPT_SECONDS, SharedReadings, Snapshot
 from acemq.deck.responses import redirect, render
-from acemq.deck.visibility import sees_contents, visible_to
+from acemq.deck.visibility import check_search_of_contents, sees_contents, visible_to
 from acemq.jobs import Jobs
-from acemq.jobs.values import Actor
+from acemq.jobs.values import Actor, JobFilter
 from acemq.mq import AceMQ
 from acemq.ops.base.sources import SourceName, Sources
 from acemq.stores import OutboxKeeper
@@ -105,6 +105,11 @@ class Visit(msgspec.Struct, frozen=True):
     @property
     def outbox(self) -> OutboxKeeper:
         return _given(self.sources.outbox, "outbox")
+
+    def job_filter(self) -> JobFilter:
+        if (match := self.fields.job_filter()).error is not None:
+            check_search_of_contents(self.operator)
+        return match
 
     async def mq(self) -> AceMQ:
         return await _given(self.sources.broker, "broker")()

@@ -14,7 +14,7 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.jobs.changing import Delay, NewPriority
-from acemq.cli.jobs.reading import OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
+from acemq.cli.jobs.reading import OfError, OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
@@ -26,6 +26,7 @@ from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, Place, Requ
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
 from acemq.ops.jobs import bulk_jobs, workflows
 from acemq.ops.jobs import jobs as ops
+from acemq.ops.jobs.job_search import error_in
 from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
 
 commands = typer.Typer()
@@ -100,6 +101,7 @@ def requeue_jobs(
     lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
+    where: OfError = None,
     older_than: OlderThan = None,
     everything: Everything = False,
     dry_run: DryRun = False,
@@ -122,7 +124,8 @@ def requeue_jobs(
     by: By = None,
 ) -> None:
     """Let dead jobs run again, with all their attempts."""
-    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
+    error = error_in(where)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault, error=error)
     actor = operator(by)
     how = check_requeue(inspected, delay, priority, rate)
     if repeat_step:
@@ -179,6 +182,7 @@ def purge_jobs(
     lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
+    where: OfError = None,
     older_than: OlderThan = None,
     everything: Everything = False,
     done: Annotated[
@@ -189,7 +193,8 @@ def purge_jobs(
     by: By = None,
 ) -> None:
     """Delete dead or succeeded jobs, with their history."""
-    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
+    error = error_in(where)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault, error=error)
     actor = operator(by)
     if not ids:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything, succeeded=done)

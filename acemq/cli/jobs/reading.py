@@ -4,11 +4,12 @@ from datetime import UTC, datetime
 from typing import Annotated
 
 import typer
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.cli.jobs.timeline import show_timeline
+from acemq.core.faults import MASK
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
 from acemq.jobs.admin.history import outcome_of
@@ -19,7 +20,7 @@ from acemq.ops.attention.jobs import step_for_fault
 from acemq.ops.base.wording import counted
 from acemq.ops.facts import job_facts, state_of
 from acemq.ops.jobs import jobs as ops
-from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
+from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, error_in, search_jobs
 from acemq.ops.jobs.workflows import traceback_of
 
 MAX_LOOKED_AT = 10_000
@@ -36,6 +37,10 @@ OfReason = Annotated[
     DeadReason | None, typer.Option("--reason", metavar="NAME", description="Only dead jobs with this reason.")
 ]
 OfFault = Annotated[str | None, typer.Option("--fault", metavar="HASH", description="Only dead jobs with this fault.")]
+OfError = Annotated[
+    list[str] | None,
+    typer.Option("--where", metavar="error~TEXT", description="Only dead jobs whose error contains this text."),
+]
 
 
 @command(commands, "ls", example="acemq jobs ls --dead --queue reports")
@@ -50,6 +55,7 @@ def list_jobs(
     lock: OfLock = None,
     reason: OfReason = None,
     fault: OfFault = None,
+    where: OfError = None,
     retrying: Annotated[
         bool, typer.Option("--retrying", description="Only jobs that are tried again after a failure.")
     ] = False,
@@ -64,7 +70,7 @@ def list_jobs(
 ) -> None:
     """List jobs. Without an option: those that wait or run."""
     output = store.output
-    dead = dead or (reason is not None and not retrying) or fault is not None
+    dead = dead or (reason is not None and not retrying) or fault is not None or bool(where)
     if retrying and (dead or done):
         raise ConfigurationError("--retrying selects jobs that have not ended; leave out --dead, --done and --fault")
     if dead and done:
@@ -75,7 +81,8 @@ def list_jobs(
         place = Place.ARCHIVE
     else:
         place = Place.ACTIVE
-    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault)
+    error = error_in(where)
+    match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault, error=error)
     search = JobQuery(retrying, arg)
     start = None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
@@ -91,8 +98,10 @@ def list_jobs(
         )
         if place is Place.ACTIVE and (queue or task or retrying):
             store.advise(store.run(lambda jobs: remedies.for_waiting_jobs(jobs, found.rows, queue)))
-        elif (fault or reason) and not arg:  # An act cannot select by --arg, and would take more jobs than are listed.
+        elif (fault or reason or error) and not arg:  # An act cannot select by --arg, and would take more jobs.
             selection = {f"--{name}": str(value) for name, value in asdict(match).items() if value is not None}
+            if selection.pop("--error", None):
+                selection["--where"] = f"error~{error}"
             # The jobs of one fault have failed alike. The newest may be one that an operator has tried again.
             failed_steps = store.run(lambda jobs: ops.failed_steps_of(jobs, found.rows[-1])) if fault else []
             store.advise(remedies.for_dead_jobs(found.rows, (), selection, failed_steps))
@@ -124,10 +133,11 @@ def _cursor(position: str) -> Cursor:
 
 
 @command(commands, "faults", example="acemq jobs faults --queue reports")
-def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) -> None:
+def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None, where: OfError = None) -> None:
     """Group the newest 5,000 dead jobs by their cause."""
     output = store.output
-    faults = store.run(lambda jobs: jobs.dead.faults(JobFilter(queue=queue, task=task)))
+    match = JobFilter(queue=queue, task=task, error=error_in(where))
+    faults = store.run(lambda jobs: jobs.dead.faults(match))
     output.json_items("jobs.faults", faults)
     if not faults:
         output.line("There are no such dead jobs.")
@@ -143,7 +153,11 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
     )
     output.line()
     output.table(("REASON", "NEXT STEP"), list({each.reason: each.reason.next_step for each in faults}.items()))
-    store.advise([remedies.Remedy("To see the jobs of the first fault", step_for_fault(faults[0]))])
+    if any(MASK in (each.text or "") and each.count > 1 for each in faults):
+        output.line("The errors differ at each #. If that is a status code, select one with --where error~TEXT.")
+    step = step_for_fault(faults[0])
+    step = replace(step, options={**step.options, "--where": where[0]}) if where else step
+    store.advise([remedies.Remedy("To see the jobs of the first fault", step)])
 
 
 @command(commands, "show", example="acemq jobs show 01a2a25e-c449-7186-932a-228ddae5f607")

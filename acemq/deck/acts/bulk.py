@@ -62,7 +62,7 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
 
     def selection(self, fields: FormFields) -> dict[str, object]:
         given = {name: fields.given[name] for name in self.selected_by if name in fields.given}
-        where = list(fields.where()) if self.reads_queue else []
+        where = list(fields.where()) if self.reads_queue or "where" in self.selected_by else []
         return {**given, "where": where, "id": [packed(each) for each in fields.ids()]}
 
 

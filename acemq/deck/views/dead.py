@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from acemq.deck import kept_looks
 from acemq.deck.addresses import address
-from acemq.deck.fields import FILTER_FIELDS
+from acemq.deck.fields import FILTER_FIELDS, WrongField
 from acemq.deck.responses import redirect
 from acemq.deck.visibility import check_search_of_contents
 from acemq.deck.visit import PAGE_ROWS, Visit
@@ -107,12 +107,24 @@ async def _show_faults(visit: Visit) -> Response:
 
 async def _show_job_fault(visit: Visit) -> Response:
     jobs = visit.jobs
-    match = visit.fields.job_filter()
+    fields = visit.fields.only(*FILTER_FIELDS)
+    try:
+        match = visit.job_filter()
+    except WrongField as error:  # The form keeps the input.
+        return visit.page("job_fault.html", 400, filter=fields, refusal=error.detail)
     page = await jobs.dead.page(match, visit.fields.cursor(), PAGE_ROWS)
     count = await jobs.read.count(Place.DEAD, match)
     failed_steps = await failed_steps_of(jobs, page.rows[-1]) if page.rows and match.fault else []
-    fields = visit.fields.only(*FILTER_FIELDS)
-    return visit.page("job_fault.html", page=page, count=count, match=match, filter=fields, failed_steps=failed_steps)
+    return visit.page(
+        "job_fault.html",
+        filter=fields,
+        refusal=None,
+        page=page,
+        count=count,
+        faults=visit.window(await jobs.dead.faults(match, JOBS_GROUPED), "faults_from", FAULTS_SHOWN),
+        grouped=JOBS_GROUPED if count.value > JOBS_GROUPED else None,
+        failed_steps=failed_steps,
+    )
 
 
 async def _show_source(visit: Visit, source: str) -> Response:

@@ -28,7 +28,7 @@ _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
 
 async def show_list(visit: Visit) -> Response:
     fields = visit.fields
-    is_dead = fields.only("fault", "reason") and not fields.text("retrying")
+    is_dead = fields.only("fault", "reason", "where") and not fields.text("retrying")
     place = fields.choice("place", Place) or (Place.DEAD if is_dead else Place.ACTIVE)
     try:
         fields.job_filter()
@@ -48,7 +48,7 @@ async def show_details(visit: Visit, details: ops.JobDetails) -> Response:
 
 async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> Response:
     jobs = visit.jobs
-    match = visit.fields.job_filter()
+    match = visit.job_filter()
     search = JobQuery(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
     if search.argument:
         check_search_of_contents(visit.operator)

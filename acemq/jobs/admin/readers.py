@@ -197,10 +197,12 @@ def _check_page(after: object, most: int) -> int:
 async def read_page(
     store: JobStore, place: Place, match: JobFilter, after: Cursor | None, most: int
 ) -> Page[JobRecord]:
-    """Read a page. A store that was written before `group` and `lock` would return the jobs of all tenants."""
+    """Read a page. A store that was written before a field of the filter would ignore it, and return other jobs."""
     page = await store.page(place, match, after, most)
     if any(match.group not in (None, job.group) or match.lock not in (None, job.lock) for job in page.rows):
         raise ConfigurationError(f"the job store {store.name} cannot select by group or lock; select by a tag")
+    if match.error and any(match.error.casefold() not in (job.last_error or "").casefold() for job in page.rows):
+        raise ConfigurationError(f"the job store {store.name} cannot select by the error; select the jobs by their ids")
     return page
 
 
@@ -214,7 +216,7 @@ def check_filter(match: object) -> JobFilter:
             check_job_name(field, value)
         elif field in ("tag", "created_by"):
             check_text(field, value, NAME_LIMIT)
-        elif field in ("group", "lock"):
+        elif field in ("group", "lock", "error"):
             check_text(field, value, KEY_LIMIT)
         elif field in ("since", "until"):
             check_instant(field, value)

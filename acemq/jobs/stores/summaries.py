@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
+from acemq.core.faults import SharedText
 from acemq.jobs.stores.saga_reasons import as_read
 from acemq.jobs.values import Cursor, DeadReason, Fault, Point
 
@@ -15,17 +16,19 @@ type Cause = tuple[str, str, str | None]
 """Fault, reason and error type of a dead job."""
 
 
-def group_faults(newest_first: Iterable[tuple[Cause, Cursor]]) -> list[Fault]:
-    """Return the faults of dead jobs, the largest first. They have no text: the store reads that of each sample."""
+def group_faults(newest_first: Iterable[tuple[Cause, Cursor, str | None]]) -> list[Fault]:
+    """Return the faults of dead jobs, the largest first. Each job comes with the text of its error."""
     groups: defaultdict[Cause, list[Cursor]] = defaultdict(list)
-    for cause, job in newest_first:
+    texts: defaultdict[Cause, dict[str | None, None]] = defaultdict(dict)
+    for cause, job, text in newest_first:
         groups[cause].append(job)
+        texts[cause][text] = None
     faults = (
         Fault(
             fault=fault,
             reason=DeadReason(reason),
             error_type=error_type,
-            text=None,
+            text=_shared_text(*texts[fault, reason, error_type]),
             count=len(jobs),
             first=jobs[-1].at,
             last=jobs[0].at,
@@ -34,6 +37,15 @@ def group_faults(newest_first: Iterable[tuple[Cause, Cursor]]) -> list[Fault]:
         for (fault, reason, error_type), jobs in groups.items()
     )
     return sorted(map(as_read, faults), key=lambda fault: (-fault.count, fault.fault))
+
+
+def _shared_text(first: str | None, *others: str | None) -> str | None:
+    if not others:
+        return first
+    shared = SharedText(first or "")
+    for text in others:
+        shared.add(text or "")
+    return str(shared)
 
 
 def start_of_step(at: datetime, step: timedelta) -> datetime:

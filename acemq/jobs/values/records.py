@@ -121,6 +121,8 @@ class JobFilter(msgspec.Struct, frozen=True, kw_only=True):
     state: JobState | None = None
     group: str | None = None
     lock: str | None = None
+    error: str | None = None
+    """Only dead jobs whose error contains this text, in any case. Some stores fold only ASCII letters."""
 
 
 class Cursor(msgspec.Struct, frozen=True):
@@ -196,6 +198,7 @@ class Fault(msgspec.Struct, frozen=True, kw_only=True):
     reason: DeadReason
     error_type: str | None
     text: str | None
+    """Their error. If their errors differ, it is the first line, with `#` for each word that differs."""
     count: int
     first: datetime
     last: datetime

@@ -7,7 +7,7 @@ from typing import NamedTuple, cast
 import msgspec
 
 from acemq.codec import JsonCodec
-from acemq.errors import EncodeError
+from acemq.errors import ConfigurationError, EncodeError
 from acemq.jobs import Cursor, JobFilter, JobRecord, Jobs, JobState, JobView, Place
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.stores.rules import PAGE_LIMIT
@@ -19,6 +19,7 @@ MAX_CHARACTERS = 16_000_000
 They are counted as shown, because the length of a redacted payload must not change how far a search looks.
 """
 _NAMED = re.compile(r"([\w.-]+) *= *(.*)", re.DOTALL)
+_ERROR_FILTER = re.compile(r"error(?: +~ *|~)(.+)", re.DOTALL)
 
 
 class JobQuery(NamedTuple):
@@ -51,6 +52,15 @@ class FoundJobs(NamedTuple):
 
 
 EVERY_JOB = JobQuery()
+
+
+def error_in(where: Sequence[str] | None) -> str | None:
+    """Return the text of the filter `error~TEXT`, which dead jobs share with dead letters."""
+    if not where:
+        return None
+    if len(where) > 1 or (form := _ERROR_FILTER.fullmatch(where[0])) is None:
+        raise ConfigurationError("dead jobs take one filter of the form error~TEXT; write it like error~503")
+    return form[1]
 
 
 def failed_attempts(job: JobRecord) -> int:

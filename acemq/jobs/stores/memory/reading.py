@@ -81,10 +81,11 @@ class MemoryReading:
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         self._data.now()
         rows = heapq.nlargest(newest, self._matching(Place.DEAD, match), key=_position)
-        faults = group_faults(
-            ((row.fault or "", row.reason, row.error_type), Cursor(*_position(row))) for row in rows if row.reason
+        return group_faults(
+            ((row.fault or "", row.reason, row.error_type), Cursor(*_position(row)), row.last_error)
+            for row in rows
+            if row.reason
         )
-        return [replace(fault, text=self._data.dead[fault.sample].last_error) for fault in faults]
 
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
         self._data.now()
@@ -133,6 +134,7 @@ class MemoryReading:
             for row in rows
             if all(getattr(row, field) == value for field, value in same)
             and (match.tag is None or match.tag in row.tags)
+            and (match.error is None or (place is Place.DEAD and match.error.lower() in (row.last_error or "").lower()))
             and (match.since is None or _position(row)[0] >= match.since)
             and (match.until is None or _position(row)[0] < match.until)
         )

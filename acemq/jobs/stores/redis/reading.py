@@ -92,13 +92,10 @@ class RedisJobReading:
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         found = await JobSearch(self._runner, Place.DEAD, match).newest(newest)
         causes = [each async for each in self._by_ids("causes", [each.id for each in found])]
-        faults = group_faults(
-            ((fault, reason, error_type or None), Cursor(to_datetime(at), id))
-            for id, at, fault, reason, error_type in causes
+        return group_faults(
+            ((fault, reason, error_type or None), Cursor(to_datetime(at), id), text or None)
+            for id, at, fault, reason, error_type, text in causes
         )
-        samples = self._by_ids("get", [fault.sample for fault in faults], JOBS_PER_READ)
-        texts = {job["id"]: job.get("last_error") async for job in samples}
-        return [replace(fault, text=texts.get(fault.sample)) for fault in faults]
 
     async def queues(self) -> list[QueueView]:
         return [from_lua(QueueView, queue) async for _, queue in self._all("queues")]

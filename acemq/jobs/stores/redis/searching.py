@@ -7,7 +7,7 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.saga_reasons import stored_filter
 from acemq.jobs.values import Cursor, JobFilter, Place
 
-_FIELDS = ("tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock")
+_FIELDS = ("tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock", "error")
 
 
 def entry_of(cursor: Cursor) -> str:

@@ -87,16 +87,12 @@ def count(tx: JobTransaction, place: Place, match: JobFilter, ceiling: int) -> C
 def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     d = tx.tables.dead
     _stop_at_limit(tx)
-    columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id)
+    columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id, d.c.error)
     found = sa.select(*columns).where(*_matching(tx, Place.DEAD, match)).order_by(d.c.dead_at.desc(), d.c.id.desc())
-    grouped = group_faults(
-        ((row["fault"] or "", row["reason"], row["error_type"]), Cursor(to_time(row["dead_at"]), row["id"]))
+    return group_faults(
+        ((row["fault"] or "", row["reason"], row["error_type"]), Cursor(to_time(row["dead_at"]), row["id"]), row["error"])
         for row in tx.all(found.limit(newest))
     )
-    texts: dict[str, str | None] = {}
-    for chunk in chunks([fault.sample for fault in grouped]):
-        texts |= {row["id"]: row["error"] for row in tx.all(sa.select(d.c.id, d.c.error).where(d.c.id.in_(chunk)))}
-    return [replace(fault, text=texts.get(fault.sample)) for fault in grouped]
 
 
 def _stop_at_limit(tx: JobTransaction) -> None:
@@ -116,7 +112,7 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by", "schedule")}
     same["last_reason"] = None if place is Place.DEAD else match.reason
     same["lock_key"] = match.lock
-    texts = (*same.values(), match.tag, match.fault, match.group)
+    texts = (*same.values(), match.tag, match.fault, match.group, match.error)
     if any(isinstance(text, str) and storable(text) != text for text in texts):
         return [sa.false()]  # no job has such a text, and the database would refuse it
     found = [table.c[name] == value for name, value in same.items() if value is not None]
@@ -124,6 +120,8 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
         found += _has_reason(table, match.reason)
     if match.fault is not None:
         found.append(table.c.fault == match.fault if place is Place.DEAD else sa.false())
+    if match.error is not None:
+        found.append(table.c.error.icontains(match.error, autoescape=True) if place is Place.DEAD else sa.false())
     if match.tag is not None:
         tags = tx.tables.tags
         found.append(table.c.id.in_(sa.select(tags.c.job_id).where(tags.c.tag == match.tag)))

@@ -129,6 +129,8 @@ class DeadJobScenarios(JobStoreHooks):
             (JobFilter(since=middle, until=last), lambda row: in_time(row.finished_at)),
             (JobFilter(fault="f1"), lambda row: True),
             (JobFilter(fault="f2"), lambda row: False),
+            (JobFilter(error="ROUTE to"), lambda row: True),
+            (JobFilter(error="route_to"), lambda row: False),
             (JobFilter(queue="nowhere"), lambda row: False),
         ]
         for match, is_meant in filters:

@@ -108,6 +108,7 @@ class ReadingScenarios(JobStoreHooks):
             *(DeadReason.FATAL, "E1", START, START + SECOND),
         )
         assert (await bench.get(first.sample)).fault == "f1"
+        assert first.text == "order #"
         assert [fault.fault for fault in await bench.store.faults(JobFilter(), 15)] == ["f3"], "of the newest"
 
     @job_scenario("J-107", "the newest 50 runs are kept")

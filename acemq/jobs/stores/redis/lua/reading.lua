@@ -157,9 +157,20 @@ local function field_of(job, name)
   return job[name]
 end
 
+local function error_of(job)
+  return job.state == 'dead' and (Failures:get(job.id) or NONE).text or false
+end
+
+local function has_field(job, name, value)
+  if name == 'error' then
+    return string.find(string.lower(error_of(job) or ''), string.lower(value), 1, true) ~= nil
+  end
+  return field_of(job, name) == value
+end
+
 local function has_fields(id, fields)
   for name, value in pairs(fields) do
-    if field_of(Jobs:get(id), name) ~= value then
+    if not has_field(Jobs:get(id), name, value) then
       return false
     end
   end
@@ -182,7 +193,7 @@ function steps.causes(request)
   local causes = {}
   for _, job in ipairs(Jobs:get_all(request.ids)) do
     if job.state == 'dead' then
-      append(causes, { job.id, job.finished_at, job.fault or '', job.reason, job.error_type or false })
+      append(causes, { job.id, job.finished_at, job.fault or '', job.reason, job.error_type or false, error_of(job) })
     end
   end
   return causes
