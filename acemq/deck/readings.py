@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from functools import partial
 
 import msgspec
@@ -25,8 +25,6 @@ SHARED_SECONDS = 5.0
 SCHEDULES_KEPT_SECONDS = 60.0
 COUNTS_KEPT_SECONDS = 60.0
 """Longest age of the counts behind the marks in the navigation. No view waits for them."""
-QUICK_ANSWER_WAIT = timedelta(milliseconds=300)
-"""Wait for processes while an operator waits for a page. They answer within 250 ms. A refresh gives them 2 s."""
 
 
 class Snapshot(msgspec.Struct, frozen=True):
@@ -85,6 +83,10 @@ class SharedReadings:
         self._locks = {key: lock for key, lock in self._locks.items() if not key[0].is_closed()}
         return self._locks.setdefault((loop, name), asyncio.Lock())
 
+    def for_page(self, sources: Sources) -> Sources:
+        """Return the sources for a page that an operator waits for. Only a missing process gets the whole wait."""
+        return replace(sources, expected_answers=self._answers)
+
     async def read(self, sources: Sources, *, is_awaited: bool) -> Snapshot:
         """`is_awaited`: by an operator, who does not queue behind the slower reading of a refresh."""
         async with self.turn("page" if is_awaited else "refresh"):
@@ -92,9 +94,7 @@ class SharedReadings:
             if found := self.recent(SHARED_SECONDS + (SOURCE_LIMIT.total_seconds() if is_renewed else 0)):
                 return found
             began = time.monotonic()
-            found = await self._read(replace(sources, answer_wait=QUICK_ANSWER_WAIT) if is_awaited else sources)
-            if is_awaited and found.overview.broker and len(found.processes.answers) < self._answers:
-                found = await self._read(sources)  # a slow process may have a halt
+            found = await self._read(self.for_page(sources) if is_awaited else sources)
             if began > self._changed:
                 self._keep(found)
             return found

@@ -3,13 +3,11 @@
 from datetime import UTC, datetime
 from functools import partial
 
-from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck.addresses import address
 from acemq.deck.charts import TimeAxis
-from acemq.deck.readings import QUICK_ANSWER_WAIT
 from acemq.deck.repairs import Repairs, page_of
 from acemq.deck.responses import redirect
 from acemq.deck.visibility import visible_to
@@ -29,7 +27,7 @@ async def find(visit: Visit) -> Response:
 async def show_explanation(visit: Visit, id: str) -> Response:
     if visit.is_refresh:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")
-    sources = replace(visit.sources, answer_wait=QUICK_ANSWER_WAIT)
+    sources = visit.readings.for_page(visit.sources)
     async with visit.readings.turn("fetch"):
         found = visible_to(visit.operator, await explain(sources, id, bodies=visit.sees_contents))
     parts = list(all_parts(found.parts))

@@ -56,6 +56,9 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     """The stores of an `App` that a search leaves out, each with a sentence that says how to read it."""
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s; less with a short limit, up to 6 s with a long one."""
+    expected_answers: int | None = None
+    """Set while an operator waits for a page. The wait then ends after 0.3 s, if so many processes have answered and
+    each partition has its active consumer among them."""
     service: str | None = None
     """The name of the service that has these sources, if there are `other_services`."""
     other_services: tuple[Sources, ...] = ()
@@ -67,7 +70,8 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def services(self) -> list[Sources]:
         """These sources and those of the other services, by their names."""
-        others = (msgspec.structs.replace(each, answer_wait=self.answer_wait) for each in self.other_services)
+        waits = {"answer_wait": self.answer_wait, "expected_answers": self.expected_answers}
+        others = (msgspec.structs.replace(each, **waits) for each in self.other_services)
         return sorted((self, *others), key=lambda each: each.service or "")
 
 

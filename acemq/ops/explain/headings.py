@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from acemq.ops.base.wording import counted
 from acemq.ops.explain.history import Standing
 from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
-from acemq.ops.processes.broker_survey import SILENCE_NOTE
+from acemq.ops.processes.broker_survey import tells_of_silence
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
 _MAX_NAMES = 3
@@ -50,7 +50,7 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
 
 def _doubt(level: str, unsearched: Collection[str], missing: Collection[str]) -> str:
     # Processes could only tell of a halt, and work that is done has none.
-    if any(level != "done" or each != SILENCE_NOTE for each in unsearched):
+    if any(level != "done" or not tells_of_silence(each) for each in unsearched):
         return "a part was not searched"
     return "parts may be missing" if missing else ""
 

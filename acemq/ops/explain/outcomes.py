@@ -4,7 +4,7 @@ A row that needs an operator counts first. Then the claim counts, if it is that 
 means "not yet" only where the handler would have left one that is still kept.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
@@ -37,6 +37,7 @@ class Evidence(msgspec.Struct, frozen=True):
     read_inboxes: Sequence[object]
     """The stores of claims that have answered."""
     halts: Sequence[HaltStatus]
+    silent_partitions: Container[str]
     keeps: Mapping[str | None, timedelta]
     """For how long the outboxes of each service keep a published record."""
     now: datetime
@@ -174,6 +175,9 @@ class Evidence(msgspec.Struct, frozen=True):
                 return PartOutcome(state, "under way", summary, at, note, next_step=step, quoted_error=halt.error)
         if reason is not None:
             return replace(record.outcome, note=reason)
+        if record.queue in self.silent_partitions:
+            note = f"no process has answered for {record.queue}, so it may be halted there"
+            return PartOutcome("not handled", "under way", f"Not handled in {visit.queue}", record.outcome.at, note)
         note = "it is in its queue, runs now, or waits for a retry"
         if is_event:  # The bindings are those of today.
             note += ", unless its group began later and never got it"

@@ -50,6 +50,7 @@ async def _search(services: Sequence[ServiceSearch], id: str) -> Explanation:
         claims={key: claim for each in services for key, claim in each.claims.by_key.items()},
         read_inboxes=[inbox for each in services for inbox in each.claims.read],
         halts=[halt for each in services for halt in each.processes.halts],
+        silent_partitions={queue for each in services for queue in each.silent_partitions},
         keeps={each.sources.service: keep for each in services if (keep := each.keep) is not None},
         now=datetime.now(UTC),
         is_complete=all(each.has_all_records for each in services),

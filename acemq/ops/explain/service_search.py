@@ -17,7 +17,7 @@ from acemq.ops.explain.jobs import result_of_enqueued_jobs, result_of_job, resul
 from acemq.ops.explain.outbox import result_of_record
 from acemq.ops.explain.outbox_search import OutboxSearch
 from acemq.ops.explain.receivers import Receivers
-from acemq.ops.processes.broker_survey import SILENCE_NOTE, BrokerSurvey, read_broker
+from acemq.ops.processes.broker_survey import BrokerSurvey, read_broker, tells_of_silence
 from acemq.ops.processes.control import Processes
 
 
@@ -43,6 +43,10 @@ class ServiceSearch:
     @property
     def processes(self) -> Processes:
         return Processes() if self._survey is None else self._survey.processes
+
+    @property
+    def silent_partitions(self) -> tuple[str, ...]:
+        return () if self._survey is None else self._survey.silent_partitions
 
     @property
     def has_job(self) -> bool:
@@ -107,7 +111,7 @@ def _of_service(result: SourceResult, service: str) -> SourceResult:
     """Name the service in a result. The services share the processes and the names of queues."""
 
     def named(notes: tuple[str, ...]) -> tuple[str, ...]:
-        return tuple(each if each == SILENCE_NOTE else f"Service {service}: {each}" for each in notes)
+        return tuple(each if tells_of_silence(each) else f"Service {service}: {each}" for each in notes)
 
     return replace(
         result,

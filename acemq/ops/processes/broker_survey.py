@@ -26,11 +26,15 @@ from acemq.ops.messages.queues import MAX_QUEUES, consumed_queues, queues_named,
 from acemq.ops.processes.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.processes.held_keys import HeldKeys, read_held_keys
 from acemq.ops.processes.queue_activity import consumers_by_queue
+from acemq.patterns.base.partition_keys import queues_of
 from acemq.patterns.scheduler import has_control_queue
 
 TIME_OVER_NOTE = "The time was over before all processes could answer, so a halt may be missing."
 SILENCE_NOTE = "No process has answered, so lag and halts are unknown: each is down, busy or without control=."
+_SILENT_PARTITIONS_NOTE = "No process has answered for these partitions, so each may be halted: "
 _BLOCKED_NOTE = "Processes cannot be asked while the broker takes no publishes, so halts and pauses are unknown."
+QUICK_ANSWER_WAIT = timedelta(milliseconds=300)
+"""Shortest wait for processes while an operator waits for a page. An idle process answers within 250 ms."""
 RECOUNT_SECONDS = 0.3
 """Shortest time between the two counts of a queue."""
 _SHARE_FOR_PROCESSES = 0.7
@@ -80,6 +84,13 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     """The question to the processes has failed, so their silence says nothing about them."""
     unserved_commands: tuple[tuple[str, str], ...] = ()
     """The queues of commands that the `App` sends and that no service has ever read, each with a sentence."""
+    silent_partitions: tuple[str, ...] = ()
+    """The partitions whose active consumer is missing, although other processes have answered."""
+
+
+def tells_of_silence(note: str) -> bool:
+    """Whether a note of a survey says only that processes have not answered."""
+    return note.startswith((SILENCE_NOTE, _SILENT_PARTITIONS_NOTE))
 
 
 async def read_broker(sources: Sources, within: timedelta, *, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
@@ -171,7 +182,9 @@ def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int 
 
 class _Survey:
     def __init__(self, mq: AceMQ, sources: Sources, least_wait: timedelta | None) -> None:
-        self._least_wait = least_wait
+        self._expected_answers = sources.expected_answers
+        self._least_wait = least_wait if self._expected_answers is None else QUICK_ANSWER_WAIT
+        self._partitions = _answering_partitions(sources, mq.capabilities.transport)
         self._mq = mq
         self._depths = DepthReader(mq)
         self._loop = asyncio.get_running_loop()
@@ -215,6 +228,8 @@ class _Survey:
         blocked = self._mq.state.blocked
         note = _BLOCKED_NOTE if blocked is not None and not self._processes.answers else self._note
         notes = [note] if note else []
+        if silent := self._silent_partitions() if self._processes.answers else ():
+            notes.append(f"{_SILENT_PARTITIONS_NOTE}{', '.join(silent)}.")
         if missing := [name for name in self._named if name in self._missing]:
             notes.append(f"These queues are missing, or closed to this user: {', '.join(missing)}.")
         if not self._names:
@@ -225,7 +240,7 @@ class _Survey:
         transport = self._mq.capabilities.transport
         survey = BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
         commands = tuple(sorted(each for each in self._unserved_commands.items() if each[0] not in self._names))
-        return replace(survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands)
+        return replace(survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands, silent_partitions=silent)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.append(asyncio.create_task(work))
@@ -262,9 +277,21 @@ class _Survey:
         self.has_answer = True
         self._add(processes.queues)
 
+    def _silent_partitions(self) -> tuple[str, ...]:
+        has_answered = dict.fromkeys(self._partitions, False)
+        has_answered |= {each.queue: each.process is not None for each in self._processes.partitions}
+        return tuple(queue for queue, is_known in has_answered.items() if not is_known)
+
     def _has_all(self) -> bool:
-        """Whether each consumer that the broker counts has answered, and nothing waits for another."""
+        """Whether each consumer that the broker counts has answered, and nothing waits for another.
+
+        A page waits only for the processes that it expects, as it would otherwise be slow beside each foreign consumer.
+        """
         processes = self._processes
+        if self._silent_partitions():
+            return False
+        if self._expected_answers is not None:
+            return len(processes.answers) >= self._expected_answers
         consumers = consumers_by_queue(self._processes)
 
         def is_explained(queue: BrokerQueue) -> bool:
@@ -274,7 +301,6 @@ class _Survey:
         return (
             bool(processes.answers and self._queues and not self._unread)
             and all(each.health is not None for each in processes.answers)
-            and all(each.process is not None for each in processes.partitions)
             and all(map(is_explained, self._queues.values()))
         )
 
@@ -345,6 +371,13 @@ class _Survey:
                     at = now
                     peak = depth.ready
                 await asyncio.sleep(1)
+
+
+def _answering_partitions(sources: Sources, transport: str) -> list[str]:
+    """Return the partitions of the `App`, if its processes answer while they live."""
+    if (program := sources.program) is None or not program.answers_on(transport):
+        return []
+    return [queue for each in program.handlers if each.partitions for queue in queues_of(each.source, each.partitions)]
 
 
 def _commands_sent_by(sources: Sources) -> set[str]:
