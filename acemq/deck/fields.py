@@ -18,6 +18,7 @@ from acemq.jobs.admin.readers import check_filter
 from acemq.jobs.values import Cursor, JobFilter
 from acemq.jobs.values.job import DeadReason, JobState
 from acemq.ops.base.sources import reason_of
+from acemq.ops.base.typed_numbers import decode_typed
 from acemq.ops.jobs.job_search import error_in
 
 FILTER_FIELDS = tuple("where" if each == "error" else each for each in JobFilter.__struct_fields__)
@@ -92,9 +93,10 @@ class FormFields:
 
     def json_object(self, name: str) -> dict[str, object]:
         try:
-            return msgspec.json.decode(self.text(name) or "{}", type=dict[str, object])
+            arguments: dict[str, object] = decode_typed(self.text(name) or "{}", dict[str, Any])
         except (msgspec.DecodeError, RecursionError) as error:
             raise WrongField(name, f"The field “{name}” must be a JSON object: {error}.") from None
+        return arguments
 
     def job_filter(self) -> JobFilter:
         given: dict[str, Any] = {name: text.strip() or None for name, text in self.only(*FILTER_FIELDS).items()}

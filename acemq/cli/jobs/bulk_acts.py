@@ -26,8 +26,8 @@ from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, Place, Requ
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
 from acemq.ops.jobs import bulk_jobs, workflows
 from acemq.ops.jobs import jobs as ops
-from acemq.ops.jobs.job_search import error_in
 from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
+from acemq.ops.jobs.job_search import error_in
 
 commands = typer.Typer()
 

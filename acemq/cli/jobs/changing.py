@@ -11,6 +11,7 @@ from acemq.cli.jobs.access import By, JobId, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.errors import ConfigurationError, ConnectionFailedError, UnknownTaskError
 from acemq.jobs.values import JobState
+from acemq.ops.base.typed_numbers import decode_typed
 from acemq.ops.jobs import jobs as ops
 
 commands = typer.Typer()
@@ -112,6 +113,6 @@ def _assignment(text: str) -> tuple[str, object]:
     if not (name and equals):
         raise ConfigurationError("--set must be NAME=VALUE, for example --set month=2026-07")
     try:
-        return name, msgspec.json.decode(value)
+        return name, decode_typed(value)
     except msgspec.DecodeError, UnicodeError, RecursionError:
         return name, value

@@ -12,7 +12,7 @@ from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.acts.single import ActForm, FormInput, SingleAct, request_id_of
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
-from acemq.deck.formats import as_json
+from acemq.deck.formats import as_json, cut
 from acemq.deck.views.jobs import SEARCH_FIELDS, show_details
 from acemq.deck.visit import Visit
 from acemq.jobs import CancelResult, JobRecord, JobState
@@ -28,6 +28,7 @@ from acemq.ops.jobs import bulk_jobs, workflows
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
 from acemq.ops.jobs.edited_arguments import editable_arguments, read_edited
+from acemq.ops.jobs.signal_values import awaited_type, field_names
 
 MAX_DELAY_SECONDS = 366 * 86_400
 MAX_OFFERED_STEPS = 200
@@ -155,8 +156,11 @@ async def _signal_form(visit: Visit) -> ActForm:
     details = await ops.details(visit.jobs, visit.fields.required("job"))
     job = details.job
     name = visit.fields.required("name")
-    kind = next((f" of type {each.type}" for each in details.waits if name in each.signal_names), "")
-    inputs = [FormInput("value", "Value", "json", hint=f"JSON{kind}. Empty: null.")]
+    hint = "JSON"
+    if (kind := await awaited_type(visit.jobs, job.id, name)) is not None:
+        fields = ", ".join(field_names(kind.schema))
+        hint += f" of type {kind.name}" + (f", with the fields {cut(fields, 400)}" if fields else "")
+    inputs = [FormInput("value", "Value", "json", hint=f"{hint}. Empty: null.")]
     if any(name in each.signals for each in details.waits):
         inputs.append(FormInput("id", "Id", hint="Needed only to send a value that the job has had before."))
     return ActForm(

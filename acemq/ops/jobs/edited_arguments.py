@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -12,6 +13,7 @@ from acemq.jobs import JobRecord, Jobs
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.tasks.records import REDACTED, readable, revealed
 from acemq.jobs.tasks.task import Task
+from acemq.ops.base.typed_numbers import quoting_decimals
 from acemq.ops.messages.edits import keeping_marks
 
 
@@ -47,11 +49,14 @@ async def read_edited(jobs: Jobs, job_id: str, edited: Mapping[str, object]) -> 
 def read_argument(task: Task[..., Any], name: str, value: object, original: bytes = b"") -> object:
     """Return a JSON value as the class of its parameter, such as `bytes` or `UUID`.
 
-    A value that does not fit is returned as it is, as the check of all arguments then says why.
+    It may have the numbers of `decode_typed`. A value that does not fit is returned in plain types, as the check of all
+    arguments then says why.
     """
     if name in task.arguments.names and value != REDACTED and (text := _as_json(value, original)) is not None:
+        read = partial(task.arguments.from_json, name)
         with suppress(DecodeError):
-            return task.arguments.from_json(name, text)
+            return read(quoting_decimals(text, read))
+        return msgspec.json.decode(text)
     return value
 
 

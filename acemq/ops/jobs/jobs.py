@@ -45,6 +45,7 @@ from acemq.ops.base.wording import counted
 from acemq.ops.jobs.edited_arguments import editable_arguments, read_argument, read_edited
 from acemq.ops.jobs.job_search import search_jobs, with_plain_arguments
 from acemq.ops.jobs.runs import queue_trends
+from acemq.ops.jobs.signal_values import awaited_type, read_value
 
 MAX_SEARCHED_JOBS = 1_000
 """Most jobs of each place (active, succeeded, dead) that are searched for the beginning of an id."""
@@ -186,10 +187,7 @@ async def signal(
     jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor, id: str | None = None
 ) -> tuple[bool, str]:
     """Send a signal whose value is given as JSON. Returns whether it counts, and what happens now."""
-    try:
-        value = None if json is None else msgspec.json.decode(json)
-    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        raise ConfigurationError(f'the value is not JSON: {error}; a text needs double quotes: "yes"') from None
+    value = None if json is None else read_value(json, await awaited_type(jobs, job_id, name))
     waits = await jobs.read.waits((await _find_job(jobs, job_id)).id)
     awaited = [each for wait in waits for each in wait.signal_names]
     if not await jobs.signal(job_id, name, value, id=id, by=by):

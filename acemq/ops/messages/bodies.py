@@ -10,6 +10,7 @@ from acemq.codec import ClaimCheckCodec, Codecs, JsonCodec, Payload, Reader
 from acemq.core.topology.names import ordered_queue_of
 from acemq.engine.connection import Connection, runtime_of
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, HandlerTypeError
+from acemq.ops.base.typed_numbers import check_none_is_rounded, quoting_decimals
 from acemq.ops.base.wording import quoted
 from acemq.ops.messages.dead_letters import DeadLetter
 from acemq.ops.messages.edits import keeping_marks, new_unknown_fields
@@ -82,6 +83,7 @@ class MessageBody:
             text = keeping_marks(form.text if is_json(form.text) else b"", text)
         except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
             raise ConfigurationError(f"the new body is not JSON: {error}") from None
+        text = self._with_exact_decimals(text, form)
         if form.kind is None:
             return await self.with_payload(text)
         try:
@@ -116,6 +118,17 @@ class MessageBody:
         """Return the payload that the handler would get, or one of another class. Raises `DecodeError`."""
         reader = Reader(self._codecs, kind or self._class)
         return await reader.read_async(body, self._message.content_type, self._message.type)
+
+    def _with_exact_decimals(self, text: bytes, form: _JsonForm) -> bytes:
+        """A body in another format than JSON is written from plain values, in which each fraction is a `float`."""
+        if self.handler is None and form.kind is not None:
+            check_none_is_rounded(text)
+
+        def as_handled(variant: bytes) -> object:
+            written = variant if form.kind is None else msgspec.json.encode(msgspec.json.decode(variant))
+            return self._read_json(written, self._class)
+
+        return quoting_decimals(text, as_handled) if self.handler else text
 
     async def _check_decodable(self) -> None:
         with suppress(DecodeError):

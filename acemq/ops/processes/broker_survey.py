@@ -240,7 +240,9 @@ class _Survey:
         transport = self._mq.capabilities.transport
         survey = BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
         commands = tuple(sorted(each for each in self._unserved_commands.items() if each[0] not in self._names))
-        return replace(survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands, silent_partitions=silent)
+        return replace(
+            survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands, silent_partitions=silent
+        )
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.append(asyncio.create_task(work))

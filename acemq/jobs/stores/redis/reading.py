@@ -5,8 +5,6 @@ from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from msgspec.structs import replace
-
 from acemq.jobs.stores.redis.encoding import from_lua, stamp, to_datetime
 from acemq.jobs.stores.redis.rows import job_record
 from acemq.jobs.stores.redis.runner import RedisJobRunner

@@ -6,7 +6,6 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
-from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import check_page, storable
 from acemq.jobs.stores.saga_reasons import stored_filter
@@ -90,7 +89,11 @@ def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id, d.c.error)
     found = sa.select(*columns).where(*_matching(tx, Place.DEAD, match)).order_by(d.c.dead_at.desc(), d.c.id.desc())
     return group_faults(
-        ((row["fault"] or "", row["reason"], row["error_type"]), Cursor(to_time(row["dead_at"]), row["id"]), row["error"])
+        (
+            (row["fault"] or "", row["reason"], row["error_type"]),
+            Cursor(to_time(row["dead_at"]), row["id"]),
+            row["error"],
+        )
         for row in tx.all(found.limit(newest))
     )
 
