@@ -34,6 +34,8 @@ from acemq.errors import DecodeError, EncodeError
 OCTET_STREAM = "application/octet-stream"
 ENCRYPTED = "application/vnd.acemq.encrypted"
 """Content type of encrypted bodies, also inside a claim check."""
+CLASS_HINT = ". The body does not fit "
+"""Begins the advice at the end of a `DecodeError`, which is meant for the receiver of a message."""
 
 
 class Codec(Protocol):
@@ -169,7 +171,7 @@ class MsgpackCodec:
 def class_hint(error: BaseException, into: Any) -> str:
     """Advice for a body that can be parsed but does not fit the payload class."""
     is_broken = type(error) is msgspec.DecodeError or isinstance(error, RecursionError)
-    return "" if is_broken else f". The body does not fit {type_name(into)}: correct the sender or the class"
+    return "" if is_broken else f"{CLASS_HINT}{type_name(into)}: correct the sender or the class"
 
 
 def _encode(encoder: msgspec.json.Encoder | msgspec.msgpack.Encoder, payload: object) -> bytes:

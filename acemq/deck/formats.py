@@ -50,6 +50,12 @@ def prose(text: str, subject: str, now: datetime) -> Markup:
     return Markup().join(_id_or_time(each, now) if number % 2 else each for number, each in enumerate(parts))
 
 
+def with_code(text: str) -> Markup:
+    """Return a text whose parts between backticks are code."""
+    parts = re.split(r"`([^`]+)`", text)
+    return Markup().join(Markup("<code>{}</code>").format(each) if at % 2 else each for at, each in enumerate(parts))
+
+
 def _id_or_time(text: str, now: datetime) -> str:
     try:
         return moment(datetime.fromisoformat(text), now) if "T" in text else short_id(text)

@@ -73,6 +73,8 @@ def link_of(step: NextStep) -> StepLink | None:
     match step.command:
         case "jobs show":
             return StepLink("See the job", address("jobs", *step.arguments))
+        case "explain":
+            return StepLink("See the tree of the new id", address("explain", *step.arguments))
         case "dlq show":
             return StepLink("See the message", address("dead", *step.arguments))
         case "outbox retired" if "--table" in step.options:

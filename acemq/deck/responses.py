@@ -62,6 +62,7 @@ cast("dict[str, object]", _templates.filters).update(
     sentence=formats.sentence,
     short_id=formats.short_id,
     span=formats.span,
+    with_code=formats.with_code,
 )
 
 

@@ -98,6 +98,7 @@ async def _show_faults(visit: Visit) -> Response:
         dead_jobs=dead_jobs,
         depths={each.source: each.extent.total for each in parts if each.extent.total},
         unread={each.source: each.extent for each in parts if each.extent.unread},
+        needing_force={fault.source for each in parts if each.needs_force for fault in each.faults},
         uncounted=uncounted,
         notes=notes,
         silent=silent,
@@ -150,6 +151,7 @@ async def _show_source(visit: Visit, source: str) -> Response:
         replayed=sum(each.replays > 0 for each in found.messages),
         extent=found.extent,
         read_at=found.read_at,
+        needing_force={source} if found.needs_force else (),
         warning=dead_letters.force_warning(found.needs_force),
     )
 

@@ -34,8 +34,8 @@ from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.signals import unread_signals
-from acemq.jobs.values import AttemptRecord, JobRecord, JobView
+from acemq.jobs.tasks.signals import taken_signals, unread_signals
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobView
 
 MAX_READ_CHILDREN = 50
 """Each child costs a read of the store, and a workflow may have thousands."""
@@ -302,10 +302,18 @@ class JobTimeline:
             entry = replace(entry, state="cancelled")
         elif not self._job.finished_at:  # A job that ends does not record how its last waits have ended.
             entry = replace(entry, state="waiting", until=wait.until)
+        elif self._job.reason is DeadReason.CANCELLED and self._is_unanswered(key, wait):
+            entry = replace(entry, state="cancelled")
         is_sleep = wait.type is None and wait.jobs is None
         if entry.state == "timed out" or (is_sleep and ENDED + key in entries):
             entry = replace(entry, ended_at=wait.until)
         return PlacedEntry(NO_POSITION if wait.position is None else wait.position, entry)
+
+    def _is_unanswered(self, key: str, wait: StoredWait) -> bool:
+        """Whether no signal has come for an open wait, and no run has begun since."""
+        unread = {name_and_number(each)[0] for each in unread_signals(self._entries, taken_signals(self._entries))}
+        last_run = self._run_starts.last_until(self._job.finished_at)
+        return unread.isdisjoint(wait.signals or (name_of_wait(key),)) and (last_run is None or last_run <= wait.since)
 
     def _with_signals(self) -> list[PlacedEntry]:
         """Put each signal before the first entry with a later time, and no later than the wait that has taken it."""

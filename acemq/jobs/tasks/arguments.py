@@ -15,6 +15,7 @@ from acemq._util.inspection import members_of, signature_of, without_alias, with
 from acemq.codec import Codecs, Reader
 from acemq.codec.changes import CONVERSION_ADVICE, TEXT_ADVICE, find_changes, warn_of_changes
 from acemq.codec.foreign_classes import writing_paths
+from acemq.codec.formats import CLASS_HINT
 from acemq.core.message import callable_name
 from acemq.engine.consuming import wrapper_of
 from acemq.engine.dependencies import Injection, dependencies_among, is_success
@@ -107,7 +108,8 @@ class Arguments:
         try:
             read = self._reader.read(body, content_type)
         except DecodeError as error:
-            raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
+            rule = f"do not fit task {self._task!r}: {str(error).partition(CLASS_HINT)[0]}; correct that argument"
+            raise JobRefusedError("arguments", list(arguments), rule) from error
         for name, value in arguments.items():
             copy = partial(self._copy_of, arguments, name)
             if changes := find_changes(name, value, getattr(read, name), self._task, self._annotations[name], copy):

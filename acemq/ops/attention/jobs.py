@@ -1,9 +1,12 @@
 """Entries about dead jobs, job queues and circuit breakers. Each read is bounded, however many jobs have ended."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import starmap
+
+from msgspec.structs import replace
 
 from acemq._util.inspection import implements
 from acemq.jobs import Jobs, Place
@@ -107,11 +110,23 @@ async def _dead_jobs(store: JobStore, now: datetime, listed: set[tuple[str, str 
             return await _fault_entry(store, fault, is_cut, now, listed)
 
     entries = await asyncio.gather(*starmap(entry, faults[:MAX_FAULT_ENTRIES]))
+    details = Counter(each.detail for each in entries)
+    entries = [
+        each if details[each.detail] == 1 else _with_cause(each, fault)
+        for each, (fault, _) in zip(entries, faults, strict=False)
+    ]
     if others := faults[MAX_FAULT_ENTRIES:]:
         detail = f"{sum(fault.count for fault, _ in others):,} more with {counted(len(others), 'other fault')}"
         entries.append(Entry("job store", "dead jobs", "", detail, NextStep("jobs faults")))
     note = f"Only the newest {MAX_GROUPED_JOBS:,} dead jobs are checked; `acemq jobs faults` shows more."
     return Findings(tuple(entries), (note,) if any(map(_is_cut, groups)) else ())
+
+
+def _with_cause(entry: Entry, fault: Fault) -> Entry:
+    """Tell an entry from another with the same words. Two faults may differ only in their place in the code."""
+    error = quoted(fault.text or "")
+    detail = f"{entry.detail}, fault {fault.fault or fault.reason}" + (f": {error}" if error else "")
+    return replace(entry, detail=detail, quoted_error=error)
 
 
 def _is_cut(faults: Sequence[Fault]) -> bool:

@@ -15,8 +15,9 @@ from acemq.codec.opaque import is_opaque
 from acemq.control.messages import HaltStatus
 from acemq.core.claims.claim_fingerprints import note_of
 from acemq.core.claims.identity import Claimant
-from acemq.core.claims.replay_marks import OTHER_BODY, doubt_of
+from acemq.core.claims.replay_marks import OTHER_BODY, Doubt, doubt_of
 from acemq.ops.attention.broker import step_for
+from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
 from acemq.ops.explain.receivers import Receivers
@@ -151,11 +152,16 @@ class Evidence(msgspec.Struct, frozen=True):
         if claim.note is not None and not is_opaque(record.body):
             if claim.note == note_of(record.body):
                 return handled if is_later else replace(handled, note="by an earlier send of it")
+            other = PartOutcome("other body", "unknown", f"Claimed with another body in {visit.queue}", claim.at)
             if is_later:
                 note = "its claim is for this id with another body: a correction, or a message that came first"
-            else:
-                note = "an earlier message with another body has taken this id, so this one is parked when it arrives"
-            return PartOutcome("other body", "unknown", f"Claimed with another body in {visit.queue}", claim.at, note)
+                return replace(other, note=note)
+            forced = Doubt(OTHER_BODY, note_of(record.body)).forced_id(visit.id)
+            note = (
+                "an earlier message with another body has taken this id, so this one is parked when it arrives; "
+                f"a replay by force gives it the id {forced}"
+            )
+            return replace(other, note=note, next_step=NextStep("explain", (forced,)))
         if is_later:
             return handled
         note = "its id was claimed before it was written, and the two bodies cannot be compared"

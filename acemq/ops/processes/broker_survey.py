@@ -86,6 +86,7 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     """The queues of commands that the `App` sends and that no service has ever read, each with a sentence."""
     silent_partitions: tuple[str, ...] = ()
     """The partitions whose active consumer is missing, although other processes have answered."""
+    began_at: datetime | None = None
 
 
 def tells_of_silence(note: str) -> bool:
@@ -182,6 +183,7 @@ def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int 
 
 class _Survey:
     def __init__(self, mq: AceMQ, sources: Sources, least_wait: timedelta | None) -> None:
+        self._began_at = runtime_of(mq).clock.now()
         self._expected_answers = sources.expected_answers
         self._least_wait = least_wait if self._expected_answers is None else QUICK_ANSWER_WAIT
         self._partitions = _answering_partitions(sources, mq.capabilities.transport)

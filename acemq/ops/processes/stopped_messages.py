@@ -21,8 +21,8 @@ from acemq.stores import OutboxFinding, OutboxKeeper, OutboxRecord
 from acemq.stores.held import row_of
 
 NO_COPY_TEXT = (
-    "acemq has found no copy of the body. It shows that of a held key from the App's database, and that of a halt from "
-    "the outbox. After a skip, the dead letter has it."
+    "The outbox and the App's database have no copy of the body. With control=all, its process shows it in the preview "
+    "of a skip. After a skip, the dead letter has it."
 )
 
 
