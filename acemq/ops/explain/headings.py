@@ -6,12 +6,12 @@ from datetime import UTC, datetime
 
 from acemq.ops.base.wording import counted
 from acemq.ops.explain.history import Standing
-from acemq.ops.explain.parts import PartOutcome, TreePart, all_parts
+from acemq.ops.explain.parts import DISCARDED_REPEAT, PartOutcome, TreePart, all_parts
 from acemq.ops.processes.broker_survey import tells_of_silence
 
 _ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
 _MAX_NAMES = 3
-_NOUNS = ("dead letter", "duplicate")
+_NOUNS = ("dead letter", "duplicate", DISCARDED_REPEAT)
 
 
 def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: Collection[str] = ()) -> Standing:
@@ -20,6 +20,7 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
     `unsearched`: notes on places that were not searched. `missing`: reasons why the tree may have further parts.
     """
     reached = [each for each in _outcomes(parts) if each.level != "not reached"]
+    reached = [each for each in reached if each.state != DISCARDED_REPEAT] or reached
     if not reached:
         return Standing("unknown", "Not found, but a part was not searched" if unsearched else "No record of this id")
     level = min((each.level for each in reached), key=_ORDER.index)

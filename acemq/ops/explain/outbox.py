@@ -13,9 +13,9 @@ from acemq.ops.base.sources import NamedOutbox
 from acemq.ops.base.wording import counted, without_code
 from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, SourceResult
 from acemq.ops.explain.message_rows import MessageRow
-from acemq.ops.explain.parts import PartOutcome
+from acemq.ops.explain.parts import DISCARDED_REPEAT, PartOutcome
 from acemq.stores import OutboxFinding, OutboxRecord
-from acemq.stores.outbox import DISCARDED, describe_target, is_unconfirmed
+from acemq.stores.outbox import ALL_ATTEMPTS, DISCARDED, describe_target, is_unconfirmed
 
 
 async def result_of_record(outbox: NamedOutbox, id: str) -> SourceResult:
@@ -70,7 +70,9 @@ def _outcome_of(
     where = f"outbox {outbox.name}"
     error = without_code(without_secrets(record.last_error or ""))
     if ended_at is not None and error.startswith(DISCARDED):
-        return PartOutcome("discarded", "dropped", f"Discarded from {where}", ended_at, error.removeprefix(DISCARDED))
+        # The reason of the discard has replaced the mark of a repeat, so only its attempts still tell.
+        state = DISCARDED_REPEAT if record.attempts == ALL_ATTEMPTS else "discarded"
+        return PartOutcome(state, "dropped", f"Discarded from {where}", ended_at, error.removeprefix(DISCARDED))
     if ended_at is not None:
         return PartOutcome("published", "unknown", f"Published from {where}", ended_at)
     if is_retired:

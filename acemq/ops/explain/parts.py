@@ -11,6 +11,9 @@ from acemq.ops.attention.entries import NextStep
 type Level = Literal["stopped", "under way", "unknown", "dropped", "done", "not reached"]
 """`stopped`: it needs an operator. `unknown`: no row tells its end. `dropped`: it has ended without its work."""
 
+DISCARDED_REPEAT = "discarded repeat"
+"""The state of a send under a known id, which an operator has found to be no new work."""
+
 
 class PartOutcome(msgspec.Struct, frozen=True):
     """The latest known state of a part."""
