@@ -81,6 +81,17 @@ async def test_a_cookie_holds_in_each_process_with_the_token_and_only_unchanged(
         assert await status(changed) == 403
 
 
+async def test_a_process_accepts_only_the_cookies_that_were_made_since_its_start(clock):
+    async with browser(clock) as amy, browser(clock) as running:
+        await clock.advance(SECOND / 10)
+        cookies = (await amy.get(f"/?token={TOKEN}")).cookies
+        await clock.advance(SECOND / 10)
+        running.cookies = cookies
+        async with browser(clock, cookies=cookies) as restarted:
+            assert [(await each.get("/")).status_code for each in (running, restarted)] == [200, 403]
+            assert "Nothing was saved" in (await restarted.post("/acts/edit-job", headers=OWN_PAGE)).text
+
+
 async def test_the_form_signs_in_by_name_and_returns_to_the_wanted_page(clock):
     async with browser(clock, asks=True, follow_redirects=True) as bob:
         form = await bob.get(f"/jobs?queue=mail&token={TOKEN}")  # no link signs in: logs and histories keep it

@@ -3,6 +3,7 @@
 import asyncio
 import sys
 from datetime import timedelta
+from decimal import Decimal
 
 import pytest
 
@@ -16,6 +17,7 @@ HOUR = timedelta(hours=1)
 PROGRAM = """
 import os
 from datetime import datetime
+from decimal import Decimal
 from pydantic import BaseModel
 from acemq import DbJobStore
 from acemq.jobs import Jobs
@@ -30,6 +32,9 @@ class Order(BaseModel):
 
 @jobs.task("ship")
 def ship(order: Order, at: datetime): ...
+
+@jobs.task("refund")
+def refund(amount: Decimal): ...
 """
 APP = "--app repaired_shop:jobs"
 
@@ -316,3 +321,31 @@ async def test_show_has_the_options_of_the_call_and_no_expiry_after_a_requeue(jo
 
 async def test_a_period_that_rounds_to_zero_is_not_taken_for_the_default(dead):
     assert (await acemq("limit default 1 --per 0.0001ms")).code == ExitCode.USAGE
+
+
+async def test_the_jobs_of_one_fault_are_told_apart_by_their_error(jobs):
+    @jobs.task("call")
+    async def call(status: int):
+        raise FatalError(f"provider answered HTTP {status}")
+
+    await jobs.enqueue_many(call.call(each) for each in (503, 401, 503, 429))
+    await jobs.run("default", until_idle=True)
+    assert "provider answered HTTP #" in (await acemq("faults")).out
+    (fault,) = (await acemq("faults --where error~503 --json")).json["items"]
+    assert (fault["count"], fault["text"]) == (2, "provider answered HTTP 503")
+    listed = await acemq(f"ls --fault {fault['fault']} --where error~503")
+    assert ("error~503" in listed.out, "HTTP 401" in listed.out) == (True, False)
+    assert (await acemq("purge --where error=401 --yes")).code == ExitCode.USAGE
+    await acemq("requeue --where error~503 --yes")
+    await acemq("purge --where error~401 --yes")
+    assert [each.arguments["status"] for each in (await jobs.dead.page()).rows] == [429]
+    assert (await jobs.read.count(Place.ACTIVE)).value == 2
+
+
+async def test_an_edit_keeps_the_digits_of_a_decimal(jobs):
+    @jobs.task("refund")
+    def refund(amount: Decimal): ...
+
+    handle = await refund.enqueue(Decimal(1))
+    await acemq(f"edit {handle.id} {APP} --set amount=12345678901234567.89")
+    assert (await handle.get()).arguments == {"amount": Decimal("12345678901234567.89")}

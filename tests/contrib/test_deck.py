@@ -11,8 +11,10 @@ import httpx
 import pytest
 
 from acemq import DbJobStore
-from acemq.jobs import Jobs
+from acemq.jobs import Jobs, Place
 from tests.app.conftest import Command
+from tests.deck.job_repairs import edit_requeue_and_cancel
+from tests.deck.shop import Visitor
 from tests.services import free_ports
 from tests.waiting import until_async
 
@@ -50,7 +52,7 @@ from acemq.deck import Operator
 
 
 @get_jobs().task("mail.send", queue="mail")
-def send(): ...
+def send(to: str = ""): ...
 
 
 def sign_in(request, name):
@@ -173,5 +175,10 @@ async def test_in_django(tmp_path, server, has_broker):
             assert "Traceback" not in site.output
             assert (await browser.get("/acme/other/jobs")).status_code == 403
             assert "authorize has failed" in site.output
+            await assert_paused_by_amy(url := f"sqlite:///{tmp_path}/site.db")
+            amy = Visitor(None)
+            amy.client, browser.base_url = browser, browser.base_url.join("/ops/deck/")
+            browser.headers.update(OWN_PAGE)
+            async with Jobs(url) as jobs:
+                await edit_requeue_and_cancel(amy, jobs, (await jobs.read.page(Place.ACTIVE)).rows[0].id)
         assert (await site.ends_on(signal.SIGINT))[0] == 0
-    await assert_paused_by_amy(f"sqlite:///{tmp_path}/site.db")

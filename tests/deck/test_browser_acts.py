@@ -1,12 +1,13 @@
 """Operators in Chromium: ticks, two tabs with one form, the stop of a replay, and the end of a session."""
 
 from datetime import timedelta
+from decimal import Decimal
 
 import pytest
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import expect
 
-from acemq.deck import Operator
+from acemq.deck import Deck, Operator
 from acemq.deck.acts import bulk
 from acemq.deck.token_gate import TokenGate
 from acemq.jobs import Place
@@ -14,6 +15,7 @@ from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
+from tests.deck.shop import OWN_PAGE, Visitor
 from tests.deck.twins import bodies_left, fail, until_dead
 
 TOKEN = "a-token-with-thirty-two-characters"
@@ -25,10 +27,14 @@ PRESS_STOP = """addEventListener("load", () => setTimeout(() => {
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 
+def started_deck(shop):
+    gate = TokenGate(TOKEN, Operator("amy", "purge"), asks=True)
+    return gate.around(shop.deck(authorize=gate.operator_of))
+
+
 @pytest.fixture
 async def site(calm_shop):
-    gate = TokenGate(TOKEN, Operator("amy", "purge"), asks=True)
-    async with serving(gate.around(calm_shop.deck(authorize=gate.operator_of))) as address:
+    async with serving(started_deck(calm_shop)) as address:
         yield address
 
 
@@ -83,6 +89,78 @@ async def test_one_of_two_is_purged_and_an_old_form_is_refused(calm_shop, site, 
     await expect(page.get_by_role("status")).to_contain_text("is corrected")
     await until_dead(calm_shop, 1)
     assert await bodies_left(calm_shop) == ["new street"]
+
+
+async def test_each_form_that_is_reached_by_back_keeps_the_change_of_a_colleague(calm_shop, site, browser):
+    (job,) = await calm_shop.kill_jobs(1)
+    await calm_shop.report.enqueue()
+    await fail(calm_shop, "original")
+    page, ben = await open_as(browser, site), Visitor(calm_shop.deck())
+    forms = [
+        (f"edit-job?job={job}", "arguments", "Save", '{"to": "amy"}', '{"to": "ben"}', '"to": "ben"'),
+        ("cap-queue?queue=reports", "cap", "Set the cap", "3", "7", "7"),
+        ("cap-groups?queue=reports", "cap", "Set the group cap", "3", "7", "7"),
+        ("correct-message?source=orders.dlq&id=pay-1", "body", "Correct and replay", '"amy"', '"ben"', '"ben"'),
+    ]
+    for act, field, button, mine, theirs, present in forms:
+        await page.goto(f"{site}acts/{act}")
+        await page.locator(f"#{field}").fill(mine)
+        await page.get_by_role("link", name="Audit").click()
+        await expect(page.get_by_role("heading", name="Audit", level=1)).to_be_visible()
+        assert (await ben.press(await ben.open(f"acts/{act}"), button, **{field: theirs})).status == 200
+        await until_dead(calm_shop, 1)
+        await page.go_back()
+        await page.get_by_role("button", name=button).click()
+        await expect(page.get_by_role("alert")).to_contain_text("Nothing was saved")
+        await expect(page.get_by_role("group", name="Present value")).to_contain_text(present)
+    queue = next(each for each in await calm_shop.jobs.queues.all() if each.name == "reports")
+    assert ((await calm_shop.jobs.get(job)).arguments["to"], queue.cap, queue.group_cap) == ("ben", 7, 7)
+    assert await bodies_left(calm_shop) == ["ben"]
+
+
+async def test_a_typed_amount_keeps_its_digits_and_a_restart_ends_the_session(calm_shop, browser):
+    @calm_shop.jobs.task("refund")
+    async def refund(amount: Decimal) -> None: ...
+
+    decks = [started_deck(calm_shop)]
+
+    async def newest(scope, receive, send):
+        await decks[-1](scope, receive, send)
+
+    async def enqueue():
+        await page.get_by_label("Task").select_option("refund")
+        await page.get_by_label("Arguments").fill('{"amount": 12345678901234567.89}')
+        await page.get_by_role("button", name="Enqueue").click()
+
+    async with serving(newest) as site:
+        page = await open_as(browser, f"{site}acts/enqueue")
+        await enqueue()
+        await expect(page.get_by_role("status")).to_contain_text("is enqueued")
+        cookies = await page.context.cookies()
+        await page.goto(f"{site}acts/enqueue")
+        assert (await page.request.post(f"{site}sign-out", headers=OWN_PAGE, max_redirects=0)).status == 303
+        decks.append(started_deck(calm_shop))
+        await page.context.add_cookies(cookies)
+        await enqueue()
+        await expect(page.get_by_role("alert")).to_contain_text("Nothing was saved, as your session has ended")
+        await page.goto(f"{site}jobs")
+        await expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    (job,) = (await calm_shop.jobs.read.page(Place.ACTIVE)).rows
+    assert job.arguments == {"amount": Decimal("12345678901234567.89")}
+
+
+async def test_a_correction_that_no_service_can_check_needs_a_tick(calm_shop, browser):
+    await fail(calm_shop, "original")
+    async with serving(Deck(calm_shop.app.mq, authorize=lambda _: Operator("amy", "purge"))) as site:
+        page = await new_page(browser)
+        await page.goto(f"{site}acts/correct-message?source=orders.dlq&id=pay-1")
+        await page.get_by_label("Body", exact=True).fill('"new"')
+        await page.get_by_role("button", name="Correct and replay").click()
+        await expect(page.get_by_role("alert")).to_contain_text("Nothing was changed")
+        assert await bodies_left(calm_shop) == ["original"]
+        await page.get_by_label("Delete the original").check()
+        await page.get_by_role("button", name="Correct and replay").click()
+        await expect(page.get_by_role("status")).to_contain_text("is corrected")
 
 
 async def test_a_requeue_of_all_leaves_a_cancelled_job_and_has_the_name_of_the_next_operator(calm_shop, site, browser):

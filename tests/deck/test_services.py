@@ -10,7 +10,7 @@ from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
-from tests.deck.shop import Visitor
+from tests.deck.shop import Visitor, by_header
 from tests.ops.explain.conftest import both as both
 from tests.ops.explain.conftest import engine as engine
 from tests.ops.explain.order_shop import part_named
@@ -19,9 +19,9 @@ from tests.ops.explain.two_services import ALL_HANDLERS, FATES
 TICK = '<h2 class="verdict"><span class="state done">'
 
 
-def site_of(both):
+def site_of(both, role="operate"):
     def deck_of(sources, title):
-        return Deck(sources, authorize=lambda _: Operator("amy", "operate"), title=title)
+        return Deck(sources, authorize=lambda _: Operator("amy", role), title=title)
 
     return side_by_side(both.sources(), "production", deck_of)
 
@@ -37,6 +37,28 @@ async def test_a_repair_in_the_tree_of_the_shop_goes_to_billing(both):
     both.is_repaired = True
     resumed = await amy.press(await amy.open("shop/explain/order-1"), "Resume the key")
     assert (resumed.response.url.path, "orders in shop" in resumed.text) == ("/billing/explain/order-1", True)
+    await both.until_recorded("order-1", ALL_HANDLERS)
+
+
+async def test_a_correction_from_the_overview_of_the_shop_is_checked_by_billing(both):
+    await both.order({"order-1": "declined"})
+    amy = Visitor(site_of(both, "purge"))
+    letters = await amy.press(await amy.open("shop/"), "Review the messages")
+    assert letters.response.url.path == "/billing/dead"
+    assert (await amy.open("shop/queues/ordered/ledger")).response.url.path == "/billing/queues/ordered/ledger"
+    assert (await amy.open("shop/queues/broker/orders")).response.url.path == "/shop/queues/broker/orders"
+    id = part_named(await both.explain("order-1"), "payments").id
+    form = await amy.press(await amy.open(f"shop/dead/payments.dlq/{id}"), "Correct")
+    misspelt = '{"ordr": "order-1", "fate": "paid"}'
+    refused = await amy.press(form, "Correct and replay", body=misspelt)
+    assert (refused.status, "does not fit its handler" in refused.text) == (400, True)
+
+    alone = Visitor(Deck(both.shop.app, authorize=by_header))
+    form = await alone.open("acts/correct-message", source="payments.dlq", id=id)
+    refused = await alone.press(form, "Correct and replay", body=misspelt)
+    assert (refused.status, "Delete the original, although the new body is not checked" in refused.text) == (400, True)
+    assert (await both.shop.app.mq.depth("payments.dlq")).ready == 1
+    await alone.press(refused, "Correct and replay", body=misspelt.replace("ordr", "order"), unchecked="on")
     await both.until_recorded("order-1", ALL_HANDLERS)
 
 

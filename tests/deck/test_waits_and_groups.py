@@ -1,6 +1,7 @@
 """Suspended jobs and groups in the Deck."""
 
 import pytest
+from pydantic import BaseModel
 
 from acemq import MemoryJobStore
 from acemq.deck import Deck
@@ -47,6 +48,27 @@ async def test_a_suspended_job_shows_its_wait_and_takes_a_signal(jobs):
     assert await handle.result() == 7
     late = await amy.press(form, "Send the signal", value="8")
     assert (late.status, "has succeeded already" in late.text) == (409, True)
+
+
+class Approval(BaseModel):
+    is_granted: bool
+    note: str = ""
+
+
+async def test_the_form_of_a_signal_names_its_fields_and_a_cancel_shows_at_the_wait(jobs):
+    @jobs.task("order")
+    async def order(job: JobContext) -> None:
+        await job.wait_for("offer", int)
+        await job.wait_for("approval", Approval)
+
+    handle, amy = await order.enqueue(), visitor(jobs)
+    await jobs.signal(handle.id, "offer", 1)
+    await jobs.run("default", until_idle=True)
+    page = await amy.open(f"jobs/{handle.id}")
+    assert "with the fields is_granted, note." in (await amy.press(page, "Signal approval")).text
+    await handle.cancel()
+    page = await amy.open(f"jobs/{handle.id}")
+    assert ("wait offer ended" in page.text, "wait approval cancelled" in page.text) == (True, True)
 
 
 async def test_a_queue_shows_its_largest_groups_and_takes_their_cap(jobs):

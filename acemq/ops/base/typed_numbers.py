@@ -36,14 +36,14 @@ def quoting_decimals(text: bytes, read: Callable[[bytes], object], no_decimal: b
             return repr(read(variant))
         return None
 
-    for field in _fragile_numbers(text):
-        numbers = _fragile_numbers(text)[field]
-        quoted = _replaced(text, numbers, lambda digits: b'"%b"' % digits)
-        before, after = result_of(text), result_of(quoted)
-        is_changed = before is not None and after not in (None, before)
-        if is_changed and result_of(_replaced(text, numbers, lambda _: no_decimal)) is None:
-            text = quoted
-    return text
+    def is_rounded_decimal(numbers: Sequence[re.Match[bytes]]) -> bool:
+        is_changed = result_of(_replaced(text, numbers, _in_quotes)) not in (None, plain)
+        return is_changed and result_of(_replaced(text, numbers, lambda _: no_decimal)) is None
+
+    if not (fields := _fragile_numbers(text)) or (plain := result_of(text)) is None:
+        return text
+    decimals = (each for numbers in fields.values() if is_rounded_decimal(numbers) for each in numbers)
+    return _replaced(text, sorted(decimals, key=lambda each: each.start()), _in_quotes)
 
 
 def check_none_is_rounded(text: bytes) -> None:
@@ -83,3 +83,7 @@ def _replaced(text: bytes, numbers: Sequence[re.Match[bytes]], new: Callable[[by
         parts += (text[end : each.start()], new(each[0]))
         end = each.end()
     return b"".join((*parts, text[end:]))
+
+
+def _in_quotes(digits: bytes) -> bytes:
+    return b'"%b"' % digits

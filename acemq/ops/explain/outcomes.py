@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from acemq.codec.opaque import is_opaque
 from acemq.control.messages import HaltStatus
-from acemq.core.claims.claim_fingerprints import note_of
+from acemq.core.claims.claim_fingerprints import doubt_about, note_of
 from acemq.core.claims.identity import Claimant
-from acemq.core.claims.replay_marks import OTHER_BODY, Doubt, doubt_of
+from acemq.core.claims.replay_marks import OTHER_BODY, doubt_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain.message_rows import MessageRow
@@ -156,7 +156,7 @@ class Evidence(msgspec.Struct, frozen=True):
             if is_later:
                 note = "its claim is for this id with another body: a correction, or a message that came first"
                 return replace(other, note=note)
-            forced = Doubt(OTHER_BODY, note_of(record.body)).forced_id(visit.id)
+            forced = doubt_about(note_of(record.body)).forced_id(visit.id)
             note = (
                 "an earlier message with another body has taken this id, so this one is parked when it arrives; "
                 f"a replay by force gives it the id {forced}"

@@ -243,7 +243,12 @@ class _Survey:
         survey = BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
         commands = tuple(sorted(each for each in self._unserved_commands.items() if each[0] not in self._names))
         return replace(
-            survey, blocked=blocked, is_refused=self._is_refused, unserved_commands=commands, silent_partitions=silent
+            survey,
+            blocked=blocked,
+            is_refused=self._is_refused,
+            unserved_commands=commands,
+            silent_partitions=silent,
+            began_at=self._began_at,
         )
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:

@@ -87,6 +87,33 @@ async def test_a_duplicate_with_another_body_is_parked_and_one_with_the_same_is_
     assert runs == [5, 5]
 
 
+async def test_a_forced_message_leads_to_the_tree_of_its_new_id(service):
+    pay_with(service)
+    async with service.running():
+        await service.app.mq.send("payments", 5, message_id="p-1")
+        await service.until("p-1", "payments: handled")
+        await asyncio.sleep(0.002)  # Rows have whole milliseconds.
+        await service.send("payments", 6, "p-1")
+        await service.until("p-1", "payments: parked")
+        await service.app.mq.replay("payments.parked").run(force=True)
+        step = (await service.until("p-1", "payments: other body")).parts[0].outcome.next_step
+        assert step.command == "explain"
+        await service.until(*step.arguments, "payments: handled")
+
+
+async def test_a_discarded_repeat_does_not_hide_that_the_original_was_handled(service):
+    pay_with(service)
+    async with service.running():
+        await service.send("payments", 5, "p-1")
+        await service.until("p-1", "payments: handled")
+        await service.send("payments", 6, "p-1")
+        ((repeat,),) = await service.execute("SELECT id FROM acemq_outbox WHERE id <> 'p-1'")
+        assert await service.outbox.store.discard(repeat, "repeat")
+        found = await service.explain("p-1")
+        assert (found.heading.text, found.tally) == ("Handled in payments", "2 parts: 1 discarded repeat, 1 handled")
+        assert (await service.explain(repeat)).heading.text.startswith("Discarded from outbox")
+
+
 async def test_a_later_claim_with_another_body_is_not_that_of_the_record(service):
     pay_with(service)
     async with service.running():

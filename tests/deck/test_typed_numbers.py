@@ -1,0 +1,105 @@
+"""An amount that an operator types as a JSON number arrives with all its digits."""
+
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Any
+
+import pytest
+from pydantic import BaseModel
+
+from acemq import App, FatalError, JsonCodec, MemoryJobStore, MsgpackCodec, Topology
+from acemq.deck import Deck
+from acemq.jobs import JobContext, Jobs, Place
+from tests.deck.shop import Visitor, by_header
+from tests.waiting import until, until_async
+
+TYPED = '{"amount": 12345678901234567.89, "fees": [10.50], "rate": 0.10000000000000001, "more": 2.50, "id": "1.10"}'
+ARRIVED = ("12345678901234567.89", "10.50", 0.1, 2.5, "1.10")
+
+
+@dataclass
+class Refund:
+    amount: Decimal
+    fees: list[Decimal]
+    rate: float
+    more: Any
+    id: str
+
+
+class RefundModel(BaseModel):
+    amount: Decimal
+    fees: list[Decimal]
+    rate: float
+    more: Any
+    id: str
+
+
+each_class = pytest.mark.parametrize("kind", [Refund, RefundModel])
+
+
+def values_of(refund):
+    return str(refund.amount), str(*refund.fees), refund.rate, refund.more, refund.id
+
+
+@pytest.fixture
+async def jobs():
+    async with Jobs(MemoryJobStore()) as jobs:
+        yield jobs
+
+
+@each_class
+async def test_in_an_enqueue_and_an_edit(jobs, kind):
+    @jobs.task("refund")
+    async def refund(refund: kind, tip: Decimal) -> None: ...
+
+    amy = Visitor(Deck(jobs=jobs, authorize=by_header))
+    page = await amy.post("acts/enqueue", task="refund", arguments=f'{{"refund": {TYPED}, "tip": 1.10}}')
+    (job,) = (await jobs.read.page(Place.ACTIVE)).rows
+    assert (values_of(job.arguments["refund"]), str(job.arguments["tip"])) == (ARRIVED, "1.10")
+    form = await amy.press(page, "Edit")
+    refused = await amy.press(form, "Save", arguments=f'{{"refund": {TYPED}, "tip": [1.10]}}')
+    assert (refused.status, "correct that argument" in refused.text, "sender" in refused.text) == (400, True, False)
+    await amy.press(form, "Save", arguments=f'{{"refund": {TYPED}, "tip": 98765432109876543.21}}')
+    assert str((await jobs.get(job.id)).arguments["tip"]) == "98765432109876543.21"
+
+
+@each_class
+async def test_in_a_signal(jobs, kind):
+    received = []
+
+    @jobs.task("order")
+    async def order(job: JobContext) -> None:
+        received.append(values_of(await job.wait_for("refund", kind)))
+
+    amy = Visitor(Deck(jobs=Jobs(jobs.store), authorize=by_header))
+    address = f"acts/signal?job={(await order.enqueue()).id}&name=refund"
+    early = await amy.post(address, value=TYPED)
+    assert (early.status, "12345678901234567.89 would be rounded" in early.text) == (400, True)
+    await jobs.run("default", until_idle=True)
+    await amy.post(address, value=TYPED)
+    await jobs.run("default", until_idle=True)
+    assert received == [ARRIVED]
+
+
+@each_class
+@pytest.mark.parametrize("codec", [JsonCodec, MsgpackCodec])
+async def test_in_a_correction(url, one_process, kind, codec):
+    app, received = App(url, codec=codec()), []
+    app.declare(Topology().queue("refunds", dead_letter=True))
+
+    @app.consume("refunds", kind)
+    async def pay(message) -> None:
+        if not message.payload.amount:
+            raise FatalError("nothing to pay")
+        received.append(values_of(message.payload))
+
+    async def is_dead():
+        return (await app.mq.depth("refunds.dlq")).ready
+
+    amy = Visitor(Deck(app, authorize=by_header))
+    async with app.lifespan():
+        await app.mq.send("refunds", kind(amount=Decimal(), fees=[], rate=0.0, more=None, id=""), message_id="r-1")
+        await until_async(is_dead)
+        await amy.press(await amy.open("acts/correct-message?source=refunds.dlq&id=r-1"), "Correct and", body=TYPED)
+        await until(lambda: received)
+    assert received == [ARRIVED]
