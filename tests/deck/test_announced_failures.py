@@ -47,6 +47,9 @@ async def test_a_replay_moves_it_only_with_the_box(amy, mq, box, left):
 
 async def test_a_correction_needs_the_box_too(amy, mq):
     form = await amy.press(await amy.press(await amy.open("dead", source="charges.dlq"), "o-1"), "Correct")
-    assert ((await amy.press(form, "Correct and replay", body='"new"')).status, await depths(mq)) == (400, [2, 0])
-    await amy.press(form, "Correct and replay", body='"new"', force="on")
+    assert ((await amy.press(form, "Correct and replay", body='"new"', unchecked="on")).status, await depths(mq)) == (
+        400,
+        [2, 0],
+    )
+    await amy.press(form, "Correct and replay", body='"new"', force="on", unchecked="on")
     assert await depths(mq) == [1, 1]
