@@ -49,4 +49,4 @@ def field_names(schema: Mapping[str, Any]) -> Sequence[str]:
     named = schema.get("$defs", {})
     rules = named.get(schema["$ref"].rpartition("/")[2], {}) if "$ref" in schema else schema
     branches = (field_names({"$defs": named, **each}) for each in rules.get("anyOf", ()))
-    return list(rules.get("properties", ())) or next(filter(None, branches), [])
+    return tuple(rules.get("properties", ())) or next(filter(None, branches), ())
