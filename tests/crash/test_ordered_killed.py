@@ -157,6 +157,32 @@ async def test_the_owner_killed_while_it_is_busy_the_other_begins_with_what_was_
 
 
 @pytest.mark.full
+@pytest.mark.timeout(200)
+async def test_the_order_outlasts_deploys_that_add_and_remove_concurrency(
+    rabbit_url: str, mq: AceMQ, name: str, workers: Workers
+) -> None:
+    recorder, keys = workers.recorder, [f"k{number}" for number in range(4)]
+    ledger = await ordered(mq, Ledger(name, partitions=2)).declare()
+    await ledger.send_many(entries(500, *keys, seconds=0.005))
+    deploys = [(4, 20, "kill"), (None, 5, "kill"), (None, 5, "stop"), (4, 20, "stop"), (None, 5, "stop")]
+    # The first of these outlasts the returned messages, so the second fetches one at a time again.
+    deploys += [(None, 600, "kill"), (None, 5, "kill"), (4, 20, "kill"), (None, 5, "kill")]
+    for concurrency, count, end in deploys:
+        worker = workers.start(rabbit_url, ledger=Ledger(name, partitions=2, concurrency=concurrency), grace=20)
+        await until(lambda pid=worker.pid, count=count: len(recorder.lines("ended", pid=pid)) >= count)
+        if end == "kill":
+            kill(worker, recorder)
+        else:
+            worker.terminate()
+            assert await worker.ended() == 0
+    worker = workers.start(rabbit_url, ledger=Ledger(name, partitions=2, concurrency=4))
+    await until(lambda: complete(recorder, 500, *keys))
+    expect_order(recorder, 500, *keys)
+    worker.kill()
+    await remove(mq, *ledger.queues)
+
+
+@pytest.mark.full
 @pytest.mark.timeout(400)
 async def test_ten_kills_at_random_moments_lose_nothing_and_keep_the_order_of_fifty_keys(
     rabbit_url: str, mq: AceMQ, name: str, workers: Workers

@@ -83,6 +83,8 @@ NEWEST = VersionSet(
     further=(
         *_ON_EACH_SERVER,
         "tests/engine/consuming/test_delivery_limit.py",  # RabbitMQ 4 counts deliveries in its own way.
+        "tests/transports/rabbitmq/test_prefetch_mark.py",
+        "tests/crash/test_ordered_killed.py::test_the_order_outlasts_deploys_that_add_and_remove_concurrency",
     ),
 )
 

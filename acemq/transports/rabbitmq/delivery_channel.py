@@ -145,6 +145,8 @@ class ConsumerChannel(DeliveryChannel):
         self.is_registered = False
         self.was_cancelled = False
         """The broker has cancelled the consumer, because the queue was deleted or its leader has moved."""
+        self.prefetch = subscription.prefetch
+        """That of its last consumer. It is above that of the subscription after `prefetch_mark.take_at_once`."""
         self._subscription = subscription
         self._consumer_tag = subscription.name
         self._registrations = 0
@@ -159,10 +161,10 @@ class ConsumerChannel(DeliveryChannel):
             async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS):
                 await self.open()
                 self.unacked.on_requeue = lambda: self._subscription.on_requeue(self)
-                await self.connection.call(self.channel.basic_qos(prefetch_count=self._subscription.prefetch))
+                await self.connection.call(self.channel.basic_qos(prefetch_count=self.prefetch))
 
-    async def register(self) -> None:
-        """Open the channel if it is not open, and begin to consume."""
+    async def register(self, *, at_once: int = 0) -> None:
+        """Open the channel if it is not open, and begin to consume. `at_once`: replaces the prefetch this time."""
         wanted = self._subscription
         await self.ensure_open()
         self._registrations += 1
@@ -171,10 +173,21 @@ class ConsumerChannel(DeliveryChannel):
             # tag, 3.10.8 fails at the next delivery, and closes the whole connection.
             self._consumer_tag = consumer_tag(f"{wanted.name}#{self._registrations}")
         async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS):
+            if self.prefetch != (prefetch := at_once or wanted.prefetch):
+                await self.connection.call(self.channel.basic_qos(prefetch_count=prefetch))
+                self.prefetch = prefetch
             self.channel.consumers[self._consumer_tag] = _never_called
             arguments = wanted.options.consume_arguments()
             await self.connection.call(methods.consume(self.channel, self.queue, self._consumer_tag, arguments))
         self.is_registered = True
+
+    @property
+    def has_consumed(self) -> bool:
+        return self._registrations > 0
+
+    @property
+    def took_at_once(self) -> bool:
+        return self.prefetch > self._subscription.prefetch
 
     @property
     def is_usable(self) -> bool:
@@ -183,7 +196,7 @@ class ConsumerChannel(DeliveryChannel):
     @property
     def may_lose_settlements(self) -> bool:
         # The queue delivers more only for settlements that it has got. Its answers can lag by another prefetch.
-        is_below_limit = self.keeps_order and 2 * self._subscription.prefetch <= _MAX_SETTLEMENTS_IN_FLIGHT
+        is_below_limit = self.keeps_order and 2 * self.prefetch <= _MAX_SETTLEMENTS_IN_FLIGHT
         return not is_below_limit and super().may_lose_settlements
 
     @property
@@ -192,7 +205,7 @@ class ConsumerChannel(DeliveryChannel):
 
     @property
     def has_full_prefetch(self) -> bool:
-        return self._tag - self.unacked.settled_count >= self._subscription.prefetch
+        return self._tag - self.unacked.settled_count >= self.prefetch
 
     @property
     def delivered_count(self) -> int:
@@ -207,7 +220,8 @@ class ConsumerChannel(DeliveryChannel):
     @property
     def has_enough(self) -> bool:
         """Whether it must not consume again yet. The broker would send a whole prefetch more."""
-        return self.is_open and (bool(self._buffered) or len(self.unacked.deliveries) >= self._subscription.prefetch)
+        enough = 1 if self.took_at_once else self.prefetch
+        return self.is_open and (bool(self._buffered) or len(self.unacked.deliveries) >= enough)
 
     def cancel(self) -> None:
         """Stop consuming, without waiting for an answer."""

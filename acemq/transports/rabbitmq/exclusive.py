@@ -34,20 +34,21 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
-from hashlib import sha256
 from math import inf
 from typing import Literal
 
 import aiormq
 
 from acemq._util.aio import Pauses
-from acemq.core.topology import MAX_NAME_BYTES, Declaration
+from acemq.core.topology import Declaration
 from acemq.core.transport import QueueMissing, QueueUnavailable, StreamLock, TimedOut, TransportError
 
 from . import frames, methods
 from .availability import count_on_own_channel
 from .broker_errors import ACCESS_REFUSED, LOCKED, NOT_FOUND
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
+from .lock_names import lock_name, marker_name, spare_name
+from .prefetch_mark import read_mark
 from .protocol import CloseReason
 from .quorum import count_reliably
 from .topology import DeclaredTopology
@@ -96,21 +97,6 @@ class _LockConsumer:
         """The queue stays until its connection is closed."""
 
 
-def _lock_name(queue: str) -> str:
-    name = f"acemq.owner.{queue}"
-    if len(name.encode()) > MAX_NAME_BYTES:
-        return f"acemq.owner.sha256:{sha256(queue.encode()).hexdigest()}"
-    return name
-
-
-def _spare_name(queue: str) -> str:
-    return _lock_name(f"{queue}:spare")
-
-
-def _marker_name(queue: str) -> str:
-    return _lock_name(f"{queue}:node")
-
-
 def _warn_if_silent(queue: str, error: TransportError) -> None:
     """RabbitMQ 4.2 has been seen to crash a new queue of a lock, and to close its connection only 36 s later."""
     if isinstance(error, TimedOut):
@@ -125,7 +111,7 @@ class MarkerWatch:
     """Tells by the node marker that a lock is still held, which causes no error in the broker's log."""
 
     def __init__(self, queue: str) -> None:
-        self._marker = _marker_name(queue)
+        self._marker = marker_name(queue)
         self._pauses = Pauses(*MISSING_MARKER_SECONDS)
         self._look_from = inf
 
@@ -168,10 +154,10 @@ class ExclusiveLock:
         connection apart.
         """
         self.queue = queue
-        self.name = _lock_name(queue)
+        self.name = lock_name(queue)
         self._prefetch = prefetch
-        self._spare = _spare_name(queue)
-        self._marker = _marker_name(queue)
+        self._spare = spare_name(queue)
+        self._marker = marker_name(queue)
         self._locks, self._topology, self._is_orphaned = locks, topology, is_orphaned
         self._held_on: AmqpConnection | None = None
         self._declared_on: dict[str, AmqpConnection] = {}
@@ -392,8 +378,12 @@ class ExclusiveLock:
         """Count the consumers of the queue. For the holder of the lock this is reliable. Raises `QueueMissing`."""
         if not self.is_held_on(connection):
             return await _count_consumers(connection, self.queue)
+
+        async def most_returned() -> int:
+            return max(self._prefetch, await read_mark(connection, self.queue))
+
         is_quorum = self._topology.counts_deliveries(self.queue)
-        _, consumers = await count_reliably(connection, self.queue, is_quorum=is_quorum, prefetch=self._prefetch)
+        _, consumers = await count_reliably(connection, self.queue, is_quorum=is_quorum, most_returned=most_returned)
         self._sole_consumer_on = None if consumers else connection
         return consumers
 
@@ -471,14 +461,14 @@ async def _has_consumer_or_holder(connection: AmqpConnection, queue: str, is_orp
 
 def _lock_names(connection: AmqpConnection, queue: str) -> tuple[str, ...]:
     if _keeps_orphans(connection):
-        return (_lock_name(queue), _spare_name(queue))
-    return (_lock_name(queue),)
+        return (lock_name(queue), spare_name(queue))
+    return (lock_name(queue),)
 
 
 async def _has_node_failed(connection: AmqpConnection, queue: str, is_orphaned: IsOrphaned) -> bool:
     """Whether an exclusive consumer of the queue was connected to a node that is down."""
     try:
-        if await _look_for(connection, _marker_name(queue)) is not None:
+        if await _look_for(connection, marker_name(queue)) is not None:
             return False
     except QueueUnavailable:
         return True
@@ -486,7 +476,7 @@ async def _has_node_failed(connection: AmqpConnection, queue: str, is_orphaned: 
         if error.code != ACCESS_REFUSED:
             raise
     # The consumer may not have declared its marker yet, or lacks the right to.
-    return _keeps_orphans(connection) and await _state_of(connection, _lock_name(queue), is_orphaned) == "orphaned"
+    return _keeps_orphans(connection) and await _state_of(connection, lock_name(queue), is_orphaned) == "orphaned"
 
 
 async def _state_of(

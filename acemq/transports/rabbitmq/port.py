@@ -21,6 +21,7 @@ from acemq.core.clock import Clock, check_duration
 from acemq.core.retry import Backoff
 from acemq.core.security.exposure import exposure_notes, warn_if_exposed
 from acemq.core.topology import Topology
+from acemq.core.topology.names import ordered_queue_of
 from acemq.core.transport import (
     ApplyMode,
     Capabilities,
@@ -52,6 +53,7 @@ from .authentication import Authenticator
 from .availability import is_orphaned
 from .connection import ANSWER_TIMEOUT_SECONDS
 from .exclusive import ExclusiveLock, MarkerWatch, ReaderLock, is_in_use
+from .prefetch_mark import MAX_PREFETCH, delete_mark
 from .publisher import AmqpPublisher
 from .pull import PullerPool
 from .reconnector import Reconnector
@@ -109,7 +111,12 @@ class _OpenTransport:
         # RabbitMQ 3.10 closes the whole connection if a stream is deleted while it starts a consumer of it.
         if abandoned := [task for task, queue in self._abandoned.items() if queue == name]:
             await asyncio.wait(abandoned, timeout=ANSWER_TIMEOUT_SECONDS)
-        return await self.topology.delete(name, kind, only_if_empty=only_if_empty)
+        is_deleted = await self.topology.delete(name, kind, only_if_empty=only_if_empty)
+        connection = self.reconnectors[-1].connection
+        if is_deleted and kind == "queue" and ordered_queue_of(name) and connection is not None:
+            with suppress(TransportError):  # A mark that is left over does no harm.
+                await delete_mark(connection, name)
+        return is_deleted
 
     async def open(self, within: float) -> None:
         try:
@@ -313,8 +320,8 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         options: Mapping[str, object] | None = None,
     ) -> Subscription:
         parts = self._require_open()
-        if not 1 <= prefetch <= 65535:
-            raise ConfigurationError(f"prefetch={prefetch} must be from 1 to 65535")
+        if not 1 <= prefetch <= MAX_PREFETCH:
+            raise ConfigurationError(f"prefetch={prefetch} must be from 1 to {MAX_PREFETCH}")
         _refuse_lease(lease)
         wanted = SubscribeOptions.parse(options or {})
         if wanted.offset is None:

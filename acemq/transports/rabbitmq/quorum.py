@@ -47,11 +47,15 @@ class QueueCounts(NamedTuple):
 
 
 async def count_reliably(
-    connection: AmqpConnection, queue: str, *, is_quorum: bool | None, prefetch: int = 1
+    connection: AmqpConnection,
+    queue: str,
+    *,
+    is_quorum: bool | None,
+    most_returned: Callable[[], Awaitable[int]] | None = None,
 ) -> QueueCounts:
     """Count messages and consumers of a queue. "None and none" is believed only right after the leader has answered.
 
-    `is_quorum`: `None` if the type is not known. `prefetch`: how many returned messages must keep their order.
+    `is_quorum`: `None` if the type is not known. `most_returned`: how many returned messages must keep their order.
     """
     try:
         async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), _counting(connection, queue) as count:
@@ -60,9 +64,9 @@ async def count_reliably(
                 return found
             async with leader_answered(connection, queue) as (probe, taken):
                 found = await count()
-                behind = min(found.ready, prefetch - 1)
-                if behind and any(each.redelivered for each in taken):
-                    await _return_in_front(probe, behind, count)
+                has_returned = found.ready > 0 and any(each.redelivered for each in taken)
+                if has_returned and most_returned is not None and (most := await most_returned()) > 1:
+                    await _return_in_front(probe, min(found.ready, most - 1), count)
                 return QueueCounts(found.ready + len(taken), found.consumers)
     except TimeoutError:
         raise TimedOut(f"queue {queue!r} gave no answer within {ANSWER_TIMEOUT_SECONDS:g} s") from None

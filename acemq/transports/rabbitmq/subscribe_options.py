@@ -1,7 +1,7 @@
 """Checks the options of a subscription, and turns them into the arguments of `basic.consume`."""
 
 from collections.abc import Mapping
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 import msgspec
 
@@ -14,7 +14,7 @@ from acemq.errors import ConfigurationError
 from .delivery_channel import consumer_tag
 from .streams import offset_argument
 
-_OPTIONS = ("name", "priority", "arguments", "offset", "lock")
+_OPTIONS = ("name", "priority", "arguments", "offset", "lock", "prefetch_mark")
 
 
 class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
@@ -27,6 +27,8 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
     offset: HeaderValue = None
     """Where its next channel begins in a stream, as the broker takes it. `None`: the queue is not a stream."""
     lock: StreamLock | None = None
+    prefetch_mark: Literal["leave", "follow"] | None = None
+    """Whether an exclusive subscription leaves a prefetch mark, or also follows a higher one. See `PrefetchMark`."""
 
     @staticmethod
     def parse(given: Mapping[str, object]) -> SubscribeOptions:
@@ -45,7 +47,9 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
                     given["offset"] = offset_argument(value)
                 case "lock", StreamLock() if "offset" in given:
                     pass
-                case "name" | "priority" | "arguments" | "lock", _:
+                case "prefetch_mark", "leave" | "follow":
+                    pass
+                case "name" | "priority" | "arguments" | "lock" | "prefetch_mark", _:
                     raise ConfigurationError(f"{key}={value!r} of a subscription cannot be used")
                 case _:
                     raise ConfigurationError(

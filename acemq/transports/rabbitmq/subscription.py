@@ -37,6 +37,7 @@ from .exclusive import (
     YIELD_SECONDS,
     ExclusiveLock,
 )
+from .prefetch_mark import PrefetchMark, take_at_once
 from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
@@ -89,6 +90,9 @@ class Subscription:
         self._state = SubscriptionState(phase=SubscriptionPhase.RECOVERING, since=clock.now(), generation=0)
         self._target = _Target.DELIVERIES
         self._lock, self._unseen = lock, unseen
+        self._mark: PrefetchMark | None = None
+        if lock is not None and options.prefetch_mark is not None:
+            self._mark = PrefetchMark(queue, prefetch, lock.is_held_on, follows=options.prefetch_mark == "follow")
         self._waiting_since: float | None = None
         """The time at which this subscription got the lock while the queue still had other consumers."""
         self._may_deliver = self._resumes_by_itself = False
@@ -321,7 +325,7 @@ class Subscription:
         if channel is None or not channel.is_usable:
             channel = self._make_channel(connection, self)
         try:
-            await channel.register()
+            await self._begin_to_consume(channel)
             if not channel.is_usable:
                 raise TransportError(f"closed at once: {channel.close_reason or 'cancelled by the broker'}")
         except BaseException as error:
@@ -358,6 +362,12 @@ class Subscription:
         elif self._reopening is None:
             # A reopening would close the channel anyway.
             self._cancel(channel)
+
+    async def _begin_to_consume(self, channel: ConsumerChannel) -> None:
+        at_once = 0 if self._mark is None else await self._mark.prepare(channel)
+        if self._target >= _Target.STOP:
+            return  # The lock may have been released meanwhile.
+        await (take_at_once(channel, at_once) if at_once else channel.register())
 
     async def _run(self) -> None:
         """Subscribe again whenever that is needed: on a new connection at once, on the same one after a pause."""
@@ -505,7 +515,7 @@ class Subscription:
         if self._state.phase is not SubscriptionPhase.ACTIVE or not self._may_deliver:
             return 0
         if channel is self._channel and channel.is_usable:
-            return self.prefetch - channel.delivered_count
+            return channel.prefetch - channel.delivered_count
         return 0
 
     def deliver(self, batch: Sequence[Delivery]) -> None:

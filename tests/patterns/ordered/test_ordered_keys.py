@@ -267,12 +267,11 @@ async def test_encrypted_keys_run_at_once_and_keep_their_order_beside_plain_ones
 
 
 @pytest.mark.parametrize(("concurrency", "fetched"), [(1, 256), (128, 256), (130, 260)])
-async def test_tuning_does_not_change_the_prefetch_on_rabbitmq(h, ledger, book, caplog, concurrency, fetched):
+async def test_tuning_does_not_change_the_prefetch_on_rabbitmq(h, ledger, book, concurrency, fetched):
     await ledger.send_many(entries("a", 300))
     consumer = await ledger.consume(book.apply, concurrency=concurrency)
     await h.advance(0.5)
     assert (await h.mq.depth("ledger.0")).ready == 300 - fetched
-    assert ("pass prefetch=260" in caplog.text) is (fetched > 256)
     consumer.pause()
     await h.advance(1)
 
