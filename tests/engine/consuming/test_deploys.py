@@ -205,12 +205,12 @@ async def test_the_returns_during_a_long_halt_do_not_count_as_crashes(url, mq, n
             raise OSError("away")
         handled.append(message.payload)
 
-    async def mark_return(subscription, hold, mark=PartitionSubscription.mark_return):
-        await mark(subscription, hold)
+    async def give_back(subscription, give_back=PartitionSubscription.give_back):
+        await give_back(subscription)
         is_returned.set()
 
     monkeypatch.setattr("acemq.patterns.ordered.failures.HALT_PAUSE_SECONDS", (0.6, 0.6))
-    monkeypatch.setattr(PartitionSubscription, "mark_return", mark_return)
+    monkeypatch.setattr(PartitionSubscription, "give_back", give_back)
     is_away, deliveries, handled, is_returned = True, set(), [], asyncio.Event()
     async with acemq.connect(url) as first:
         old, new = [await each.ordered(name, int).partitions(1).keyed_by(str).declare() for each in (first, mq)]

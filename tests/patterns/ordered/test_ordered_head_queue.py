@@ -433,4 +433,5 @@ async def test_a_move_during_a_stop_keeps_the_count_of_earlier_crashes(bank):
     await stop_after(8)
     bank.broker.faults.next("exists", delay(0.05), match=lambda subject: HEAD in str(subject))
     await stop_after(0.01)
-    assert await is_halted_after_crashes(5)
+    assert not await is_halted_after_crashes(8)  # The first mark leaves out four deliveries.
+    assert await is_halted_after_crashes(1)

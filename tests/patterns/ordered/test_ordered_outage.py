@@ -140,7 +140,7 @@ async def test_orderly_restarts_on_sqs_do_not_look_like_crashes(h, service):
         async with ledger.consume(service.apply, retry=RetryPolicy.none()):
             await h.advance(2)
             assert ledger.halted_partitions[0].error == "away"
-    await h.mq.purge("ledger.0.head")  # a crash leaves no mark
+    await h.mq.purge("ledger.0.head")  # only the mark explains the count
     async with ledger.consume(service.apply):
         await h.advance(2)
         assert "as after crashes" in ledger.halted_partitions[0].error

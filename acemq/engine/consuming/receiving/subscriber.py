@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
+from typing import Protocol
 
 from msgspec.structs import replace
 
@@ -48,6 +49,13 @@ class ConsumerState(StrEnum):
     CLOSED = "closed"
 
 
+class DeliveryObserver(Protocol):
+    """Sees deliveries as they come and go, also while no worker takes them."""
+
+    def note_arrival(self, batch: Sequence[Delivery]) -> None: ...
+    def note_loss(self, gone: Collection[Delivery], by: LostBy) -> None: ...
+
+
 class Subscriber:
     """The `Sink` of one consumer. Workers take the deliveries from `buffer`."""
 
@@ -87,6 +95,7 @@ class Subscriber:
         """See `KnowsWork`."""
         self.least_fetch = 1
         """See `FetchesInBatches`."""
+        self.observer: DeliveryObserver | None = None
         self.queues: tuple[str, ...] = (queue,)
         """Names of the queues that it consumes. A queue with priority lanes has three."""
         self.state = ConsumerState.STARTING
@@ -211,6 +220,8 @@ class Subscriber:
         if batch:
             last = replace(batch[-1], body=b"", receipt=None)
             self.newest[self.queue if self._lanes is None else last.queue] = last
+        if self.observer is not None:
+            self.observer.note_arrival(batch)
         self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
@@ -220,6 +231,8 @@ class Subscriber:
         self._excuse(each for each in self.buffer.ready if each in gone)
         self.buffer.remove(gone)
         self.count_resets.lose(gone)
+        if self.observer is not None:
+            self.observer.note_loss(gone, by)
         if self._on_lost is not None:
             self._on_lost(gone, by)
 
