@@ -13,6 +13,7 @@ from tests.simulation.choosing import choose_again
 from tests.simulation.disks_and_queues import DrawnDisksAndQueues
 from tests.simulation.held_keys import DrawnHeldKeys
 from tests.simulation.long_waits import DrawnLongWaits
+from tests.simulation.outages import DrawnOutages
 from tests.simulation.same_messages import DrawnSameMessages
 from tests.simulation.search import AWS, JOBS, MESSAGES
 from tests.simulation.ways import DrawnWays
@@ -36,7 +37,7 @@ def main():
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
     parser.add_argument(
         "--of",
-        choices=("messages", "aws", "jobs", "workflows", "ways", "held", "same", "waits", "disks"),
+        choices=("messages", "aws", "jobs", "workflows", "ways", "held", "same", "waits", "disks", "outages"),
         help="simulate only these (default: all in turn)",
     )
     which = parser.add_mutually_exclusive_group()
@@ -64,6 +65,8 @@ def main():
         simulations.append(DrawnLongWaits())
     if options.of in (None, DrawnDisksAndQueues.name):
         simulations.append(DrawnDisksAndQueues())
+    if options.of in (None, DrawnOutages.name):
+        simulations.append(DrawnOutages())
     seeds = itertools.count(options.first) if options.seed is None else [options.seed]
     first = options.first if options.seed is None else options.seed
     began = reported = time.monotonic()
