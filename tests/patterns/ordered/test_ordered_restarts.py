@@ -7,7 +7,8 @@ import pytest
 from acemq import PartitionFailure, connect
 from acemq.core.transport import Settlement, Verb
 from acemq.engine.connection import runtime_of
-from tests.waiting import until
+from tests.engine.consuming.crashing import crash
+from tests.waiting import until, until_async
 
 
 @pytest.fixture(
@@ -61,6 +62,31 @@ async def test_a_stop_does_not_get_the_message_behind_one_that_crashes_skipped(m
     async with ledger.consume(apply, prefetch=6):
         await until(lambda: 5 in handled)
     assert handled == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.full
+async def test_a_kill_at_the_last_delivery_does_not_halt_a_message_that_only_fails(url, mq, name):
+    async def refuse(message):
+        raise LookupError("no such account")
+
+    async def apply(message):
+        handled.append(message.payload)
+
+    async def marks():
+        return (await mq.depth(head)).ready if await mq.exists(head) else 0
+
+    ledger, handled, head = await ledger_of(mq, name, PartitionFailure.STOP), [], f"{name}.0.head"
+    transport = runtime_of(mq).transport
+    for _ in range(14):  # as after lost connections
+        fetched = await transport.pull(ledger.queues[0], most=1, wait=timedelta(seconds=30))
+        await transport.settle([Settlement(each, Verb.REQUEUE) for each in fetched])
+    async with connect(url) as first:
+        await (await first.ordered(name, int).partitions(1).declare()).consume(refuse)
+        await until_async(marks)
+        await crash(first)
+    async with ledger.consume(apply):
+        await until(lambda: len(handled) == 6 or ledger.halted_partitions, within=120)
+    assert (handled, await marks()) == (list(range(6)), 0)
 
 
 @pytest.mark.full
