@@ -314,25 +314,17 @@ def _never_ends(scenario, history, letter):
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
     if len(deliveries) <= MAX_DELIVERIES:
         return False
-    if isinstance(scenario.flow_of(letter.label), Ordered):
-        # ordered.md: "A crash counts for the first message of each partition"
-        # ordered.md: "After a crash, earlier lost connections count as crashes, too."
-        has_met_crash = any(history.happened(DEATHS, each.began, each.ended, each.process) for each in deliveries)
-        # ordered.md: "On SQS, so do lost leases."
-        has_lost_lease = scenario.broker == "aws" and any(each.is_lost for each in deliveries)
-        if has_met_crash or has_lost_lease or _has_met_hasty_stop(history, letter.label):
-            return True
+    # ordered.md: "The first four deliveries, if only crashes follow them."
+    crashes = sum(_counts_as_crash(history, each) for each in deliveries)
+    if isinstance(scenario.flow_of(letter.label), Ordered) and crashes >= MAX_DELIVERIES - 4:
+        return True
     return sum(_is_at_fault(history, each) for each in deliveries) >= DELIVERIES_ALONE
 
 
-def _has_met_hasty_stop(history, label):
-    """Whether a stop with a time limit far below the default has ended while a copy in the head queue was in doubt."""
-    # ordered.md: "the deliveries that earlier restarts have caused count as well."
-    for doubt in history.befell(label, {"lost_confirm", "slow_confirm"}):
-        stops = history.happened({"forced_stop"}, doubt.began, doubt.ended + 1, doubt.process)
-        if any(stop.limit <= 1 for stop in stops):
-            return True
-    return False
+def _counts_as_crash(history, delivery):
+    # ordered.md: "A crash counts for each partition that the process serves"
+    # ordered.md: "A lost connection or lease, if another process gets the message next."
+    return delivery.is_lost or bool(history.happened(DEATHS, delivery.began, delivery.ended, delivery.process))
 
 
 def _is_at_fault(history, delivery):
