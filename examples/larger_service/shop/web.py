@@ -9,7 +9,6 @@ from shop.database import get_engine
 from shop.main import app
 from shop.models import Order, Payment
 
-# [web]
 web = FastAPI(lifespan=partial(app.lifespan, consume=False, wait=False))
 
 
@@ -22,7 +21,6 @@ async def place(cents: int) -> str:
     return id
 
 
-# [show]
 @web.get("/orders/{id}")
 async def show(id: str) -> str | None:
     async with AsyncSession(get_engine()) as session:
