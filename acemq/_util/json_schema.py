@@ -3,11 +3,11 @@
 It checks kinds, required fields, choices, bounds and common formats. The type's own decoder checks the rest.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
 from decimal import Decimal
 from operator import ge, gt, le, lt
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 from uuid import UUID
 
 _KINDS: dict[str, tuple[type, ...]] = {
@@ -31,6 +31,40 @@ _BOUNDS: dict[str, Callable[[Any, Any], object]] = {
     "exclusiveMinimum": gt,
     "exclusiveMaximum": lt,
 }
+
+
+class Subschema(NamedTuple):
+    """The rules for one place in a value, with the definitions to which they refer."""
+
+    rules: object
+    named: Mapping[str, Any]
+
+    def branches(self) -> Iterator[tuple[Mapping[str, Any], Mapping[str, Any]]]:
+        """Yield the rules of each member of a union, with their definitions."""
+        if not isinstance(schema := self.rules, dict):
+            return
+        rules = cast("dict[str, Any]", schema)
+        named = {**self.named, **rules["$defs"]} if "$defs" in rules else self.named
+        if "$ref" in rules:
+            yield from Subschema(named.get(rules["$ref"].rpartition("/")[2]), named).branches()
+        elif members := rules.get("anyOf") or rules.get("oneOf"):
+            for each in members:
+                yield from Subschema(each, named).branches()
+        else:
+            yield rules, named
+
+
+def subschemas_at(schemas: Iterable[Subschema], key: str | int) -> list[Subschema]:
+    """Return what any of the schemas says of a field of an object, or of an item of an array."""
+    found = dict[int, Subschema]()
+    for rules, named in (branch for each in schemas for branch in each.branches()):
+        if isinstance(key, str):
+            inner = rules.get("properties", {}).get(key, rules.get("additionalProperties"))
+        else:
+            first = rules.get("prefixItems", ())
+            inner = first[key] if key < len(first) else rules.get("items")
+        found[id(inner)] = Subschema(inner, named)
+    return list(found.values())
 
 
 def find_misfit(value: Any, schema: Mapping[str, Any]) -> str | None:

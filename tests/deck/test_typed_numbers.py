@@ -81,6 +81,47 @@ async def test_in_a_signal(jobs, kind):
     assert received == [ARRIVED]
 
 
+@dataclass
+class Weight:
+    amount: float
+
+
+@dataclass
+class Price:
+    amount: Decimal
+
+
+class Label(BaseModel):
+    amount: float | str
+
+
+@pytest.mark.parametrize(
+    ("kind", "typed", "arrived"),
+    [
+        (dict[str, str | float], '{"size": 2.50}', {"size": 2.5}),
+        (Label, '{"amount": 2.50}', Label(amount=2.5)),
+        (Label, '{"amount": 12345678901234567.89}', None),
+        (
+            tuple[Price, Weight],
+            '[{"amount": 12345678901234567.89}, {"amount": 1.50}]',
+            (Price(Decimal("12345678901234567.89")), Weight(1.5)),
+        ),
+    ],
+)
+async def test_each_number_of_a_signal_follows_its_own_field(jobs, kind, typed, arrived):
+    received = []
+
+    @jobs.task("order")
+    async def order(job: JobContext) -> None:
+        received.append(await job.wait_for("item", kind))
+
+    address = f"acts/signal?job={(await order.enqueue()).id}&name=item"
+    await jobs.run("default", until_idle=True)
+    page = await Visitor(Deck(jobs=jobs, authorize=by_header)).post(address, value=typed)
+    await jobs.run("default", until_idle=True)
+    assert (received, "would be rounded" in page.text) == ([arrived] if arrived else [], not arrived)
+
+
 @each_class
 @pytest.mark.parametrize("codec", [JsonCodec, MsgpackCodec])
 async def test_in_a_correction(url, one_process, kind, codec):

@@ -25,10 +25,10 @@ def decode_typed(text: str, kind: Any = Any) -> Any:
     return msgspec.json.Decoder(kind, float_hook=number).decode(text)
 
 
-def quoting_decimals(text: bytes, read: Callable[[bytes], object], no_decimal: bytes = b'"x"') -> bytes:
+def quoting_decimals(text: bytes, read: Callable[[bytes], object]) -> bytes:
     """Return valid JSON with quotes around the numbers that `read` would round on their way into a `Decimal`.
 
-    `read` raises for a text that does not fit. A field that also takes `no_decimal` is of another class.
+    `read` raises for a text that does not fit. A field that also takes any text is of another class.
     """
 
     def result_of(variant: bytes) -> str | None:
@@ -38,7 +38,7 @@ def quoting_decimals(text: bytes, read: Callable[[bytes], object], no_decimal: b
 
     def is_rounded_decimal(numbers: Sequence[re.Match[bytes]]) -> bool:
         is_changed = result_of(_replaced(text, numbers, _in_quotes)) not in (None, plain)
-        return is_changed and result_of(_replaced(text, numbers, lambda _: no_decimal)) is None
+        return is_changed and result_of(_replaced(text, numbers, lambda _: b'"x"')) is None
 
     if not (fields := _fragile_numbers(text)) or (plain := result_of(text)) is None:
         return text
