@@ -42,6 +42,20 @@ async def test_a_fault_masks_what_differs_and_an_act_takes_only_the_filtered_job
     assert (await statuses(jobs, Place.DEAD), await statuses(jobs, Place.ACTIVE)) == ([401] * 3, [503] * active)
 
 
+async def test_errors_that_differ_after_their_first_line_are_not_shown_as_equal():
+    async with Jobs(MemoryJobStore()) as jobs:
+
+        @jobs.task("call")
+        async def call(status: int) -> None:
+            raise FatalError(f"provider answered:\nHTTP {status}")
+
+        await jobs.enqueue_many(call.call(each) for each in (503, 401))
+        await jobs.run("default", until_idle=True)
+        (fault,) = await jobs.dead.faults()
+        page = await Visitor(Deck(jobs=jobs, authorize=by_header)).open("dead", fault=fault.fault)
+    assert "provider answered: # The jobs differ at each #" in page.text
+
+
 async def test_the_role_view_neither_reads_nor_searches_the_errors(jobs):
     (fault,) = await jobs.dead.faults()
     await jobs.task("other")(lambda: 1 / 0).enqueue()

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from acemq.core.faults import SharedText
+from acemq.core.faults import MASK, SharedText
 from acemq.jobs.stores.saga_reasons import as_read
 from acemq.jobs.values import Cursor, DeadReason, Fault, Point
 
@@ -45,7 +45,8 @@ def _shared_text(first: str | None, *others: str | None) -> str | None:
     shared = SharedText(first or "")
     for text in others:
         shared.add(text or "")
-    return str(shared)
+    line = str(shared)
+    return line if MASK in line else f"{line} {MASK}"  # They differ behind the words that are compared.
 
 
 def start_of_step(at: datetime, step: timedelta) -> datetime:
