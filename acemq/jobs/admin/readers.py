@@ -23,7 +23,7 @@ from acemq.jobs.limits import (
     check_text,
 )
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.rules import PAGE_LIMIT, has_error
 from acemq.jobs.stores.signals import Entries, signals_for
 from acemq.jobs.tasks.child_counts import ChildCounter
 from acemq.jobs.tasks.records import readable, revealed
@@ -201,7 +201,7 @@ async def read_page(
     page = await store.page(place, match, after, most)
     if any(match.group not in (None, job.group) or match.lock not in (None, job.lock) for job in page.rows):
         raise ConfigurationError(f"the job store {store.name} cannot select by group or lock; select by a tag")
-    if match.error and any(match.error.casefold() not in (job.last_error or "").casefold() for job in page.rows):
+    if match.error and not all(has_error(job.error_type, job.last_error, match.error) for job in page.rows):
         raise ConfigurationError(f"the job store {store.name} cannot select by the error; select the jobs by their ids")
     return page
 

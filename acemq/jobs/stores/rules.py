@@ -172,3 +172,8 @@ def unreadable_schedule(stored: Mapping[Any, Any], error: Exception) -> Schedule
     call = ScheduledCall(task=stored["task"], queue=stored["queue"], payload="")
     plain = {name: stored[name] for name in ("name", "cron", "zone", "version", "declared", "revision")}
     return ScheduleRecord(**plain, call=call, enabled=bool(stored["enabled"]), unreadable=str(error))
+
+
+def has_error(error_type: str | None, text: str | None, wanted: str) -> bool:
+    """Whether the error of a job contains a text, in any case. Its class counts, as lists show `KeyError: 'id'`."""
+    return wanted.casefold() in f"{error_type or ''}: {text or ''}".casefold()

@@ -44,3 +44,6 @@ def stored_filter(reason: DeadReason) -> tuple[DeadReason, str, bool]:
 
 def _mark(reason: DeadReason) -> str:
     return f"{reason}: "
+
+
+MARKS = tuple(map(_mark, _STORED_AS))

@@ -122,7 +122,7 @@ class JobFilter(msgspec.Struct, frozen=True, kw_only=True):
     group: str | None = None
     lock: str | None = None
     error: str | None = None
-    """Only dead jobs whose error contains this text, in any case. Some stores fold only ASCII letters."""
+    """Only dead jobs with this text in their error or its class, in any case. Some stores fold only ASCII letters."""
 
 
 class Cursor(msgspec.Struct, frozen=True):

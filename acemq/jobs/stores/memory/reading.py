@@ -9,7 +9,7 @@ from msgspec.structs import asdict, replace
 
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
-from acemq.jobs.stores.rules import check_page
+from acemq.jobs.stores.rules import check_page, has_error
 from acemq.jobs.stores.summaries import group_faults, sum_series
 from acemq.jobs.stores.transitions import Surroundings, runnable_from, view_of
 from acemq.jobs.values import (
@@ -134,7 +134,9 @@ class MemoryReading:
             for row in rows
             if all(getattr(row, field) == value for field, value in same)
             and (match.tag is None or match.tag in row.tags)
-            and (match.error is None or (place is Place.DEAD and match.error.lower() in (row.last_error or "").lower()))
+            and (
+                match.error is None or (place is Place.DEAD and has_error(row.error_type, row.last_error, match.error))
+            )
             and (match.since is None or _position(row)[0] >= match.since)
             and (match.until is None or _position(row)[0] < match.until)
         )

@@ -8,7 +8,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import check_page, storable
-from acemq.jobs.stores.saga_reasons import stored_filter
+from acemq.jobs.stores.saga_reasons import MARKS, stored_filter
 from acemq.jobs.stores.sql.ending import MINUTE
 from acemq.jobs.stores.sql.fetching import SUBQUEUES_PER_STATEMENT
 from acemq.jobs.stores.sql.rates import queue_rate, rate_holds
@@ -124,7 +124,7 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     if match.fault is not None:
         found.append(table.c.fault == match.fault if place is Place.DEAD else sa.false())
     if match.error is not None:
-        found.append(table.c.error.icontains(match.error, autoescape=True) if place is Place.DEAD else sa.false())
+        found.append(_error_line(table).icontains(match.error, autoescape=True) if place is Place.DEAD else sa.false())
     if match.tag is not None:
         tags = tx.tables.tags
         found.append(table.c.id.in_(sa.select(tags.c.job_id).where(tags.c.tag == match.tag)))
@@ -139,6 +139,13 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     if place is Place.ACTIVE and (ids := _candidates(tx, match)) is not None:
         found.append(table.c.id.in_(ids))
     return found
+
+
+def _error_line(dead: sa.Table) -> sa.ColumnElement[str]:
+    kind = sa.func.coalesce(dead.c.error_type, "")
+    for mark in MARKS:
+        kind = sa.func.replace(kind, mark, "", type_=sa.Text)
+    return kind + ": " + sa.func.coalesce(dead.c.error, "")
 
 
 def _candidates(tx: JobTransaction, match: JobFilter) -> sa.Select[Any] | None:

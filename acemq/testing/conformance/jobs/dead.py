@@ -130,6 +130,7 @@ class DeadJobScenarios(JobStoreHooks):
             (JobFilter(fault="f1"), lambda row: True),
             (JobFilter(fault="f2"), lambda row: False),
             (JobFilter(error="ROUTE to"), lambda row: True),
+            (JobFilter(error="connectionError: no"), lambda row: True),
             (JobFilter(error="route_to"), lambda row: False),
             (JobFilter(queue="nowhere"), lambda row: False),
         ]

@@ -163,7 +163,9 @@ end
 
 local function has_field(job, name, value)
   if name == 'error' then
-    return string.find(string.lower(error_of(job) or ''), string.lower(value), 1, true) ~= nil
+    -- The class is searched as it is shown, without the mark of a saga.
+    local line = string.gsub(job.error_type or '', '^%l+: ', '') .. ': ' .. (error_of(job) or '')
+    return job.state == 'dead' and string.find(string.lower(line), string.lower(value), 1, true) ~= nil
   end
   return field_of(job, name) == value
 end
