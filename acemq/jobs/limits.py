@@ -159,9 +159,9 @@ def check_breaker(breaker: Breaker) -> None:
     check_addable("open_for", breaker.open_for)
 
 
-def check_rate(rate: object) -> Rate | None:
+def check_rate(rate: object, option: str = "rate") -> Rate | None:
     if rate is not None and not isinstance(rate, Rate):
-        raise ConfigurationError(f"rate={rate!r} must be a Rate, for example Rate(100, per=timedelta(minutes=1))")
+        raise ConfigurationError(f"{option}={rate!r} must be a Rate, for example Rate(100, per=timedelta(minutes=1))")
     return rate
 
 

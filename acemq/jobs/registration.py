@@ -12,6 +12,7 @@ from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import optional_span
 from acemq.jobs.tasks.enqueueing import Enqueuer
 from acemq.jobs.tasks.once import once_of
+from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call, ConfiguredTask, Task, TaskOptions
 from acemq.jobs.values import JobRecord
 from acemq.jobs.worker.once.task import OnceTask
@@ -34,6 +35,7 @@ def register_task(
         raise TaskDefinitionError(
             f"task {taken[0]!r} exists already, for {callable_name(other.function)!r}; choose another name"
         )
+    _check_same_group_rate(runtime, name, options)
     if (once := once_of(function)) is None:
         task: Task[..., Any] = Task(name, function, options, enqueuer)
     else:
@@ -41,9 +43,20 @@ def register_task(
     runtime.tasks.update(dict.fromkeys(names, task))
     if options.rate is not None:
         runtime.rates.update(dict.fromkeys(names, options.rate))
+    if options.group_rate is not None:
+        runtime.group_rates.update(dict.fromkeys(names, options.group_rate))
     if on_death is not None:
         runtime.death_hooks.update(dict.fromkeys(names, partial(_call_after_death, on_death)))
     return task
+
+
+def _check_same_group_rate(runtime: JobRuntime, name: str, options: TaskOptions) -> None:
+    for other, rate in runtime.group_rates.items():
+        if options.group_rate not in (None, rate) and runtime.tasks[other].defaults.queue == options.queue:
+            raise TaskDefinitionError(
+                f"task {name!r} has a group_rate of {options.group_rate}, and {other!r} one of {rate}, but the tasks "
+                f"of queue {options.queue!r} share one count for each group; give both the same rate, or another queue"
+            )
 
 
 def check_death_hook(hook: ConfiguredTask[[str], Any], enqueuer: Enqueuer) -> None:

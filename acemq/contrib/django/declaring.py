@@ -30,6 +30,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     classify: Callable[[Exception], Failure | None]
     breaker: Breaker
     rate: Rate
+    group_rate: Rate
     keep_result: Duration | None
     """How long the return value is kept. `None` drops it without a check. Default: as long as its job."""
     on_death: Callable[[TaskResult], object] | None
@@ -54,6 +55,8 @@ class CallOptions(TypedDict, total=False):
     dedupe: Dedupe
     lock: str
     group: str
+    group_rate: Rate
+    cost: int
     after: Iterable[object]
     """The jobs to wait for, as the results of `enqueue` or as ids."""
     after_end: bool

@@ -137,6 +137,7 @@ def _without_rates(runtime: JobRuntime) -> Generator[None]:
         for task in (runtime.tasks[name] for name in runtime.rates):
             stack.enter_context(patch.object(task, "defaults", replace(task.defaults, rate=None)))
         stack.enter_context(patch.dict(runtime.rates, clear=True))
+        stack.enter_context(patch.dict(runtime.group_rates, clear=True))
         yield
 
 

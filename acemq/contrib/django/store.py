@@ -58,6 +58,7 @@ _OF_DATABASES = JobStoreCapabilities(
     repairs=True,
     groups=True,
     max_result=MAX_RESULT_BYTES,
+    group_rates=True,
 )
 
 

@@ -20,6 +20,9 @@ from acemq.jobs.tasks.records import encode_edit
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Actor, BreakerState, GroupView, JobEdit, QueueView, Rate, Retention
 
+MAX_STARTS_OF_QUEUE = 1_000_000
+"""The limit of a queue counts no costs, and a store remembers each start of the last period."""
+
 
 class Queues:
     """`Jobs.queues`. A change raises `UnknownQueueError` unless a job, a worker or one of these tasks has the queue."""
@@ -85,6 +88,8 @@ class Queues:
         Returns `False` if the queue had this rate already. Starts before its first limit do not count.
         """
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
+        if rate is not None:
+            check_count("starts", rate.starts, most=MAX_STARTS_OF_QUEUE)
         return await self._change(name, partial((await self._runtime.opened()).limit, *checked))
 
     async def keep(self, name: str, *, done: Duration | None, dead: Duration | None, by: str | Actor) -> None:

@@ -69,7 +69,7 @@ class DeclaredSchedules:
         job = call.job("", {})
         limit = self._runtime.limits.payload
         if not is_deferred(self._runtime.own_store):  # That is the SQL store of an App, which has each capability.
-            check_capabilities(job, self._runtime.store)
+            check_capabilities(job, self._runtime)
             limit = min(limit, self._runtime.store.capabilities.max_payload)
         check_new_jobs([job], limit)
         return msgspec.convert(job, ScheduledCall, from_attributes=True)

@@ -555,3 +555,20 @@ class GroupControls(Protocol):
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         """Return the groups of a queue that have the most unfinished jobs, the largest first."""
         ...
+
+
+class GroupRates(Protocol):
+    """The method of stores with the capability `group_rates`. Their `start` and `fetch` do more, too.
+
+    `start` counts `Start.cost` toward the rate of the task, and toward that of the group within the job's queue. A job
+    starts while any of each rate is left, and counts whole. An excess prolongs the hold by `time_for_excess` of
+    `acemq.jobs.values.costs`. A group without any rate left is held, and no higher rate ends that hold.
+
+    `fetch` passes held groups, and reports the end of a hold in `next_due`. It may take the first job of any other
+    group, and further ones while their costs leave some of the rate. After it has passed over 100 groups, it may look
+    at some groups only later, and then sets `is_partial`. Readers show the due jobs of a held group as `held`.
+    """
+
+    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
+        """Start no job with a `Start.group_limit` of this group for so long. It never shortens a hold."""
+        ...

@@ -27,6 +27,7 @@ from acemq.jobs.values import (
     queue_rate_key,
     task_rate_key,
 )
+from acemq.jobs.values.costs import group_rate_key
 
 RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)
 MAX_RECOVERY_DELAY = timedelta(minutes=5)
@@ -237,9 +238,12 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
     live_workers: Sequence[WorkerRecord]
 
 
-def runnable_from(held_until: Mapping[str, datetime], queue: str, task: str, due: datetime) -> datetime:
+def runnable_from(
+    held_until: Mapping[str, datetime], queue: str, task: str, group: str | None, due: datetime
+) -> datetime:
     """Return the due time of a job, or the end of the last hold by a rate limit if that is later."""
-    return max(due, *(held_until.get(key, due) for key in (queue_rate_key(queue), task_rate_key(task))))
+    keys = (queue_rate_key(queue), task_rate_key(task), group_rate_key(queue, group or ""))
+    return max(due, *(held_until.get(key, due) for key in keys))
 
 
 def view_of(
@@ -256,7 +260,7 @@ def view_of(
     around = read_surroundings()
     if (breaker := around.breakers.get(job.task)) is not None and breaker.holds_jobs(now):
         return JobView.HELD, breaker.until
-    if (until := runnable_from(around.held_until, job.queue, job.task, job.due_at)) > now:
+    if (until := runnable_from(around.held_until, job.queue, job.task, job.group, job.due_at)) > now:
         return JobView.HELD, until
     if job.queue in around.paused:
         return JobView.PAUSED, None

@@ -43,6 +43,7 @@ from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
+from acemq.jobs.values.costs import COST_HEADER
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 type HeaderSource = Callable[[], Mapping[str, str | None]]
@@ -315,7 +316,7 @@ class Enqueuer:
         for number, job in enumerate(jobs):
             around = common
             if job.headers is not headers or job.dedupe is not None:
-                check_capabilities(job, self.runtime.store)
+                check_capabilities(job, self.runtime)
                 around = _size_of(job.headers)
             # A character has at most four bytes, so that most need no count.
             if len(job.payload) * 4 + around > most and (size := len(job.payload.encode()) + around) > most:
@@ -373,14 +374,17 @@ def _in_order_of(jobs: list[NewJob], ordered: list[NewJob], stored: list[Inserte
     return [by_id[job.id] for job in jobs]
 
 
-def check_capabilities(job: NewJob, store: JobStore) -> None:
+def check_capabilities(job: NewJob, runtime: JobRuntime) -> None:
     """Refuse options that the store would ignore."""
+    store = runtime.store
     if job.dedupe is not None and job.dedupe.replace and not store.capabilities.debounce:
         raise CapabilityError(f"the {store.name} job store", "debounce", "replace=True")
     if has_expiry(job.headers) and not store.capabilities.expiry:
         raise CapabilityError(f"the {store.name} job store", "expiry", "expires_in= or expires_at=")
     if job.group is not None and not store.capabilities.groups:
         raise CapabilityError(f"the {store.name} job store", "groups", "group=")
+    if (job.task in runtime.group_rates or COST_HEADER in job.headers) and not store.capabilities.group_rates:
+        raise CapabilityError(f"the {store.name} job store", "group_rates", "group_rate= or cost=")
 
 
 def _size_of(headers: Mapping[str, str]) -> int:

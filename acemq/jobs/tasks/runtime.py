@@ -35,7 +35,16 @@ from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.tasks.task import Call, Task
 from acemq.jobs.tasks.telemetry import JobTelemetry
-from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, CancelResult, JobRecord, JobStoreCapabilities, NewJob, RateLimit
+from acemq.jobs.values import (
+    MAX_ENTRY_BYTES,
+    Actor,
+    CancelResult,
+    JobRecord,
+    JobStoreCapabilities,
+    NewJob,
+    Rate,
+    RateLimit,
+)
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 log = logging.getLogger("acemq")
@@ -93,6 +102,7 @@ class JobRuntime:
         """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
+        self.group_rates: dict[str, Rate] = {}
         self.on_child_start: Callable[[], object] | None = None
         self.on_open: Callable[[], None] = lambda: None
         self.worker_contexts: WeakSet[Any] = WeakSet()

@@ -13,7 +13,7 @@ import msgspec
 from msgspec.structs import force_setattr, replace
 
 from acemq._util.builders import needs_await
-from acemq._util.checks import check_kind, checks_option_names
+from acemq._util.checks import check_count, check_kind, checks_option_names
 from acemq._util.guesses import advising
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.core.clock import Duration
@@ -44,6 +44,7 @@ from acemq.jobs.limits import (
     check_job_name,
     check_list,
     check_priority,
+    check_rate,
     check_span,
     check_text,
 )
@@ -53,7 +54,19 @@ from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.context import DirectCall, JobContext
 from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
-from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Breaker, Dedupe, FetchedJob, KeptResult, NewJob, RateLimit
+from acemq.jobs.values import (
+    GROUP_HEADER,
+    GROUP_LIMIT,
+    Breaker,
+    Dedupe,
+    FetchedJob,
+    KeptResult,
+    NewJob,
+    Rate,
+    RateLimit,
+)
+from acemq.jobs.values.costs import rate_headers
+from acemq.jobs.values.limits import MAX_RATE
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 
@@ -92,6 +105,7 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     aliases: tuple[str, ...] = ()
     redact: tuple[str, ...] = ()
     rate: RateLimit | None = None
+    group_rate: Rate | None = None
     keep_result: timedelta | None = None
     process: bool = False
     soft_timeout: timedelta | None = None
@@ -112,6 +126,8 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     queue: str | None = None
     lock: str | None = None
     group: str | None = None
+    group_rate: Rate | None = None
+    cost: int = 1
     after: tuple[str | int, ...] = ()
     """Ids of jobs, and positions in a batch."""
     after_end: bool = False
@@ -120,15 +136,16 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     timeout: timedelta | None = None
     headers: Mapping[str, str] = {}
     stored_headers: Mapping[str, str] = {}
-    """`headers`, and those that store the group, the expiry and the time limit."""
+    """`headers`, and those that store the group, its rate, the cost, the expiry and the time limit."""
 
     def completed(self) -> EnqueueOptions:
         """Refuse options that contradict each other, and return them with their `stored_headers`."""
         if self.after and self.dedupe is not None and self.dedupe.replace:
             raise ConfigurationError("replace=True cannot give a waiting job other dependencies; leave out after=")
-        if not (self.expires_in or self.expires_at or self.timeout or self.headers or self.group):
+        if not (self.expires_in or self.expires_at or self.timeout or self.headers or self.group or self.cost > 1):
             return self
         headers = {**self.headers, **option_headers(self.timeout, _start_within(self), self.expires_at)}
+        headers |= rate_headers(self.cost, self.group_rate)
         return replace(self, stored_headers=headers if self.group is None else {**headers, GROUP_HEADER: self.group})
 
 
@@ -194,6 +211,8 @@ class ConfiguredTask[**P, R]:
         queue: str | None = None,
         lock: str | None = None,
         group: str | None = None,
+        group_rate: Rate | None = None,
+        cost: int | None = None,
         after: Iterable[JobHandle | str | int] | None = None,
         after_end: bool | None = None,
         expires_in: Duration | None = None,
@@ -210,6 +229,8 @@ class ConfiguredTask[**P, R]:
         succeeded, or with `after_end` have ended. Name them by handle, by id, or by position in `enqueue_many`.
 
         The groups of a queue take turns, so the backlog of one `group`, such as a tenant, does not hold up the others.
+        `group_rate` replaces that of the task, as for a larger plan. `cost` is how much each start of the job counts
+        toward the task's `rate` and `group_rate`, such as its tokens. Default: 1.
 
         No run of a job begins after `expires_at`, or later than `expires_in` after the enqueue: it is dead as
         `expired`. `timeout` replaces that of the task. The handler reads `headers` as `job.headers`.
@@ -222,6 +243,10 @@ class ConfiguredTask[**P, R]:
             check_kind("after_end", after_end, bool)
             if after_end and after is None and not self._options.after:
                 raise ConfigurationError("after_end=True names no job to wait for; give after= with it")
+        if check_rate(group_rate, "group_rate") is not None and self.defaults.group_rate is None:
+            raise ConfigurationError(
+                f"task {self.name!r} has no group_rate that a call could replace; give it one, for the smallest plan"
+            )
         delay = check_due(delay, run_at)
         expires_in = check_expiry(expires_in, expires_at)
         if dedupe is not None:
@@ -250,6 +275,8 @@ class ConfiguredTask[**P, R]:
             queue=old.queue if queue is None else check_job_name("queue", queue),
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
             group=old.group if group is None else str.__str__(check_text("group", group, GROUP_LIMIT)),
+            group_rate=group_rate or old.group_rate,
+            cost=old.cost if cost is None else int(check_count("cost", cost, most=MAX_RATE)),
             after=old.after if after is None else _check_after(after),
             after_end=old.after_end if after_end is None else after_end,
             expires_in=expires_in,
@@ -269,6 +296,8 @@ class ConfiguredTask[**P, R]:
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]: ...
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
         """Encode a call, for `enqueue_many`. Nothing runs."""
+        if self.defaults.group_rate is not None and self._options.group is None:
+            raise JobRefusedError("task", self.name, "has a group_rate, so its calls need a group: options(group=…)")
         try:
             arguments = self.arguments.bind(args, kwargs)
         except TypeError as error:
@@ -414,6 +443,11 @@ class Task[**P, R](ConfiguredTask[P, R]):
         The store has the payload in plain text, also of an encrypted message, unless `Jobs` has an encrypting codec.
         The job's id is made from the task's name, so `tracked()` does not find earlier messages after a rename.
         """
+        if self.defaults.group_rate is not None:
+            raise ConfigurationError(
+                f"task {self.name!r} has a group_rate, but tracking() gives its jobs no group; "
+                "enqueue them in a handler of your own, with options(group=…)"
+            )
         return tracking_handler(self, self._enqueuer)
 
     @overload

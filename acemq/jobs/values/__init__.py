@@ -1,5 +1,6 @@
 """The values that a job store and its users exchange."""
 
+from acemq.jobs.values.costs import GroupLimit
 from acemq.jobs.values.job import (
     DEDUPE_KEY_LIMIT,
     GROUP_HEADER,
@@ -106,6 +107,7 @@ __all__ = [
     "Fetched",
     "FetchedJob",
     "GiveBack",
+    "GroupLimit",
     "GroupView",
     "Heartbeat",
     "HeartbeatResult",

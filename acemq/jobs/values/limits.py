@@ -9,8 +9,8 @@ from msgspec.structs import force_setattr
 from acemq.core.clock import Duration, convert_durations
 from acemq.errors import ConfigurationError
 
-MAX_STARTS_PER_PERIOD = 1_000_000
-"""A store remembers each start of the last period."""
+MAX_RATE = 2_000_000_000
+"""The largest `starts` of a rate, and the largest cost of a job."""
 SHORTEST_PERIOD = timedelta(milliseconds=1)
 LONGEST_PERIOD = timedelta(days=366)
 LONGEST_RETENTION = timedelta(days=36_530)
@@ -21,8 +21,8 @@ _NOT_GIVEN: Any = msgspec.UNSET
 class Rate(msgspec.Struct, frozen=True):
     """A rate limit: all workers together start at most `starts` jobs in any period of the length `per`.
 
-    The rate of a task covers its aliases and all queues. There is no limit per argument. Held jobs that were stored
-    under an alias show as `ready`, and count as lag.
+    Under the `rate` or `group_rate` of a task, a job counts as many starts as its `cost`. The rate of a task covers its
+    aliases and all queues. Held jobs that were stored under an alias show as `ready`, and count as lag.
     """
 
     starts: int
@@ -33,10 +33,10 @@ class Rate(msgspec.Struct, frozen=True):
         def __init__(self, starts: int, per: Duration) -> None: ...
 
     def __post_init__(self) -> None:
-        if type(self.starts) is not int or not 0 < self.starts <= MAX_STARTS_PER_PERIOD:
+        if type(self.starts) is not int or not 0 < self.starts <= MAX_RATE:
             advice = "; to start no jobs, pause the queue" if self.starts == 0 else ""
             raise ConfigurationError(
-                f"starts={self.starts!r} of a rate must be a whole number from 1 to {MAX_STARTS_PER_PERIOD:,}{advice}"
+                f"starts={self.starts!r} of a rate must be a whole number from 1 to {MAX_RATE:,}{advice}"
             )
         convert_durations(self, "per")
         if not SHORTEST_PERIOD <= self.per <= LONGEST_PERIOD:
@@ -217,6 +217,8 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """The store follows `Requeue.repair`, and keeps and clears the failure of a `Snooze`."""
     groups: bool = False
     """The groups of a queue take turns in `fetch`. The store has `cap_groups` and `groups`."""
+    group_rates: bool = False
+    """The store has `groups`, and follows `GroupRates`."""
     max_active: int | None = None
     """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
     max_payload: int = 1_000_000

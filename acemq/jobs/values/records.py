@@ -174,6 +174,8 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     note: str | None = None
     cap: int | None = None
     group_cap: int | None = None
+    held_groups: int = 0
+    """The number of groups that have used up their rate, or that a throttled failure holds."""
     rate: Rate | None = None
     keep_done: timedelta | None = None
     """Retention of its succeeded jobs. `None`: that of `Retention`."""
@@ -189,6 +191,8 @@ class GroupView(msgspec.Struct, frozen=True, kw_only=True):
     """The number of pending jobs, including those that are due later, suspended or blocked."""
     running: int
     """Fetched or running."""
+    held_until: datetime | None = None
+    """The end of the group's wait for its rate, or of its hold after a throttled failure."""
 
 
 class Fault(msgspec.Struct, frozen=True, kw_only=True):

@@ -6,8 +6,9 @@ from typing import Literal
 
 import msgspec
 
+from acemq.jobs.values.costs import GroupLimit
 from acemq.jobs.values.job import DeadReason
-from acemq.jobs.values.limits import RateLimit
+from acemq.jobs.values.limits import Rate, RateLimit
 from acemq.jobs.values.records import Actor
 
 STEP_NAME_LIMIT = 128
@@ -57,6 +58,8 @@ class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     """Index of the queue that comes first among those of equal priority."""
     rates: Mapping[str, RateLimit] = {}
     """Rate limits by task name. A fetch takes no more jobs than could start now, but counts none."""
+    group_rates: Mapping[str, Rate] = {}
+    """The `group_rate` of tasks, by name. A fetch passes the jobs of these tasks whose group is held."""
     start: StartPermit | None = None
 
 
@@ -112,6 +115,9 @@ class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     max_age: timedelta | None
     retry_after_crash: bool
     rate: RateLimit | None = None
+    group_limit: GroupLimit | None = None
+    cost: int = 1
+    """How much the start counts toward `rate` and `group_limit`."""
     runs_handler: bool = True
     """False: the job is started only to be snoozed. It should keep its dedupe key, and use none of its queue's rate."""
 

@@ -34,6 +34,7 @@ from acemq.jobs.stores import StartingFetches
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
+from acemq.jobs.values.costs import cost_of, group_limit_of
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.runs import Runs
@@ -59,6 +60,7 @@ class JobFetcher:
         self._settings = worker.settings
         self._tasks = worker.runtime.tasks
         self._rates = worker.runtime.rates
+        self._group_rates = worker.runtime.group_rates
         self._threads = worker.threads
         self._reporter = JobReporter(worker.runtime)
         self._outage = worker.outages.of("fetch")
@@ -131,6 +133,7 @@ class JobFetcher:
             lease=self._settings.fetch_lease,
             rotation=self._rotation,
             rates=self._rates,
+            group_rates=self._group_rates,
             start=self._heartbeats.start_permit,
         )
         try:
@@ -258,6 +261,8 @@ class JobFetcher:
                 max_age=options.max_age,
                 retry_after_crash=options.retry_after_crash,
                 rate=options.rate,
+                group_limit=group_limit_of(run.job.headers, self._group_rates.get(run.job.task)),
+                cost=cost_of(run.job.headers),
             )
             if run.refusal is None
             else _start_for_snooze(run, lease)

@@ -38,6 +38,7 @@ from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.tasks.signals import names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
+from acemq.jobs.values.costs import cost_of, own_group_rate
 from acemq.jobs.values.lag import Lag, lag_of
 from acemq.ops.base.audit import audit_act
 from acemq.ops.base.trend import Trend
@@ -250,6 +251,8 @@ def _as_before(task: ConfiguredTask[..., Any], job: JobRecord, delay: Duration |
         queue=job.queue,
         lock=job.lock,
         tags=job.tags,
+        cost=cost_of(job.headers),
+        group_rate=task.defaults.group_rate and own_group_rate(job.headers),
         timeout=timeout_of(job.headers),
         expires_in=start_within and start_within + check_span("delay", delay or 0, zero=True),
         headers={name: value for name, value in job.headers.items() if not is_reserved(name)},

@@ -151,8 +151,8 @@ async def test_bad_rates_are_refused_before_any_call_of_the_store(sim):
     """JC-43."""
     assert str(Rate(1_000_000, per=SECOND / 1_000)) == "1000000 per 0.001 s"
     assert str(Rate(1, per=timedelta(days=366))) == "1 per 31622400 s"
-    for starts in (0, -1, 1.5, True, "10", None, 1_000_001):
-        with pytest.raises(ConfigurationError, match=r"starts=.* from 1 to 1,000,000"):
+    for starts in (0, -1, 1.5, True, "10", None, 2_000_000_001):
+        with pytest.raises(ConfigurationError, match=r"starts=.* from 1 to 2,000,000,000"):
             Rate(starts, per=SECOND)
     for per in (True, None, timedelta(), -SECOND, timedelta(microseconds=999), timedelta(days=366, seconds=1)):
         with pytest.raises(ConfigurationError, match="per="):

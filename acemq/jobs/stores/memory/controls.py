@@ -303,6 +303,7 @@ class Controls:
             + delete(data.claims, none, lambda _, claim: claim.completed_until),
             other=old_records
             + purge_results(data, now, most)
+            + data.starts.purge_idle_groups(now, most)
             + delete(data.series, retention.series, lambda key, _: key[0])
             + delete(data.occurrences, retention.occurrences, lambda _, occurrence: occurrence.made_at)
             + delete(data.checked_until, NODE_KEPT, lambda key, at: None if key[1] == Scope.CLUSTER else at)

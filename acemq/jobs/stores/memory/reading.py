@@ -71,10 +71,15 @@ class MemoryReading:
 
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         check_page(most)
-        self._data.now()
+        now = self._data.now()
         row = self._data.active.queues.get(queue) or JobQueueRow(queue)
         return [
-            GroupView(name=name, pending=size - row.in_flight_of[name], running=row.in_flight_of[name])
+            GroupView(
+                name=name,
+                pending=size - row.in_flight_of[name],
+                running=row.in_flight_of[name],
+                held_until=self._data.starts.group_hold(queue, name, now),
+            )
             for name, size in heapq.nsmallest(most, row.unfinished_of.items(), key=lambda each: (-each[1], each[0]))
         ]
 
@@ -162,7 +167,7 @@ class MemoryReading:
         held: list[datetime] = []
         for subqueue in queue.subqueues.values():
             if (row := subqueue.first()).due_at <= now:
-                runnable = runnable_from(self._data.starts.held_until, row.queue, row.task, row.due_at)
+                runnable = runnable_from(self._data.starts.held_until, row.queue, row.task, row.group, row.due_at)
                 breaker = self._data.breakers.get(subqueue.task)
                 if runnable > now or (breaker is not None and breaker.holds_jobs(now)):
                     held.append(row.due_at)
@@ -185,6 +190,7 @@ class MemoryReading:
             note=queue.note,
             cap=queue.cap,
             group_cap=queue.group_cap,
+            held_groups=self._data.starts.count_held_groups(queue.name, now),
             rate=None if queue.limit is None else queue.limit.rate,
             keep_done=self._data.keep_done.get(queue.name),
             keep_dead=self._data.keep_dead.get(queue.name),

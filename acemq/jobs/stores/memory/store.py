@@ -44,6 +44,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySig
             repairs=True,
             groups=True,
             max_result=MAX_RESULT_BYTES,
+            group_rates=True,
             max_active=max_active,
         )
 

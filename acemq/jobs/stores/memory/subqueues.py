@@ -7,6 +7,7 @@ from datetime import datetime
 from itertools import islice
 from zlib import crc32
 
+lazy from acemq.jobs.stores.memory.rates import FetchAllowance
 lazy from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
 lazy from acemq.jobs.values import JobFetchRequest
 
@@ -105,25 +106,30 @@ class Subqueue(JobHeap):
         """The job's ticket must have changed."""
         self.note_outdated()
 
-    def next_after(self, turn: Turn, queue: JobQueueRow, now: datetime) -> tuple[Turn, JobRow] | None:
-        """Return the first due job of the group that follows this turn and is below its cap."""
+    def next_after(
+        self, turn: Turn, queue: JobQueueRow, rates: FetchAllowance, now: datetime
+    ) -> tuple[Turn, JobRow] | None:
+        """Return the first due job of the group that follows this turn and is below its cap and its rate."""
         return (_UNGROUPED, row) if self.size and (row := self.first()).due_at <= now else None
 
-    def next_due(self, queue: JobQueueRow, now: datetime) -> datetime | None:
+    def next_due(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime) -> datetime | None:
         return self.first().due_at
 
 
 class GroupedSubqueue(Subqueue):
     """A sub-queue of jobs that have a group. A second index has the due ones by group."""
 
-    __slots__ = ("_due", "_later", "_round")
+    __slots__ = ("_due", "_held", "_hold_ends", "_later", "_round")
 
     def __init__(self, task: str, node: str, priority: int) -> None:
         super().__init__(task, node, priority)
         self._later = JobHeap()
         self._due: dict[str, JobHeap] = {}
         self._round = Round()
-        """The keys of `_due`."""
+        """The keys of `_due`, except those in `_held`."""
+        self._held: set[Turn] = set()
+        """A fetch has found these groups held. They stay out of the round, so that no later one has to pass them."""
+        self._hold_ends: list[tuple[datetime, Turn]] = []
 
     def add(self, row: JobRow, now: Callable[[], datetime]) -> None:
         self.push(row)
@@ -142,23 +148,45 @@ class GroupedSubqueue(Subqueue):
         heap.note_outdated()
         if not (row.is_later or heap.size):
             del self._due[row.group]
-            self._round.remove(_turn_of(row.group))
+            turn = _turn_of(row.group)
+            (self._held if turn in self._held else self._round).remove(turn)
 
-    def next_after(self, turn: Turn, queue: JobQueueRow, now: datetime) -> tuple[Turn, JobRow] | None:
+    def next_after(
+        self, turn: Turn, queue: JobQueueRow, rates: FetchAllowance, now: datetime
+    ) -> tuple[Turn, JobRow] | None:
         for row in self._later.pop_due(now):
             row.is_later = False
             self._due_of(row.group).push(row)
         if queue.group_cap == 0:  # With any other cap, the loop passes at most one group for each running job.
             return None
+        self._return_to_round(now if rates.has_group_rate(self.task) else None)
+        found = None
+        held: dict[Turn, datetime] = {}
         for each in self._round.after(turn):
             if queue.group_cap is None or queue.in_flight_of[each[1]] < queue.group_cap:
-                return each, self._due[each[1]].first()
-        return None
+                if until := rates.group_hold(row := self._due[each[1]].first()):
+                    held[each] = until
+                elif rates.group_has_room(row):
+                    found = each, row
+                    break
+        for each, until in held.items():
+            self._round.remove(each)
+            self._held.add(each)
+            heapq.heappush(self._hold_ends, (until, each))
+        return found
 
-    def next_due(self, queue: JobQueueRow, now: datetime) -> datetime | None:
-        if found := self.next_after(_UNGROUPED, queue, now):
+    def _return_to_round(self, now: datetime | None) -> None:
+        """Return the groups whose hold has ended. `None`: all groups, for a worker whose task has no group rate."""
+        while self._hold_ends and (now is None or self._hold_ends[0][0] <= now):
+            if (turn := heapq.heappop(self._hold_ends)[1]) in self._held:
+                self._held.remove(turn)
+                self._round.add(turn)
+
+    def next_due(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime) -> datetime | None:
+        if found := self.next_after(_UNGROUPED, queue, rates, now):
             return found[1].due_at
-        return self._later.first().due_at if self._later.size else None
+        later = [self._later.first().due_at] if self._later.size else []
+        return min(later + [until for until, _ in self._hold_ends[:1]], default=None)
 
 
 def groups_in_turn(
@@ -167,6 +195,7 @@ def groups_in_turn(
     request: JobFetchRequest,
     limited: Container[str],
     has_room: Callable[[str], bool],
+    rates: FetchAllowance,
     now: datetime,
 ) -> Iterator[JobRow]:
     """Return the due jobs of sub-queues of one priority, one of each group in turn.
@@ -185,7 +214,7 @@ def groups_in_turn(
     changed = subqueues
     while True:
         for subqueue in changed:
-            if found := subqueue.next_after(cursor, queue, now):
+            if found := subqueue.next_after(cursor, queue, rates, now):
                 turn, row = found
                 heapq.heappush(firsts, (turn <= cursor, turn, row.due_at, row.created_at, row.id, row, subqueue))
         while firsts and not has_room(firsts[0][6].task):

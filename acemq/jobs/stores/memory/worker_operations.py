@@ -9,7 +9,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from acemq.jobs.stores.memory.data import JobData, KnownWorker
-from acemq.jobs.stores.memory.rates import FetchAllowance, limits_of
+from acemq.jobs.stores.memory.rates import FetchAllowance
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow, new_row
 from acemq.jobs.stores.memory.subqueues import Subqueue, groups_in_turn
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
@@ -127,18 +127,18 @@ class WorkerOperations:
                 if subqueue.first().due_at <= now and self._is_for(request, subqueue):
                     by_priority[subqueue.priority].setdefault(queue, []).append(subqueue)
         jobs: list[FetchedJob] = []
-        rates = FetchAllowance(data.starts, request.rates, now)
+        rates = FetchAllowance(data.starts, request, now)
         limited = {*request.rates, *(task for task, breaker in data.breakers.items() if breaker.is_open)}
         for _, ready in sorted(by_priority.items(), reverse=True):
             # One job from each queue in turn, so that the backlog of one delays no other.
-            turns = deque(
-                (queue, groups_in_turn(queue, each, request, limited, partial(self._has_room, queue, rates, now), now))
-                for queue, each in ready.items()
-            )
+            turns = deque[tuple[JobQueueRow, Iterator[JobRow]]]()
+            for queue, each in ready.items():
+                has_room = partial(self._has_room, queue, rates, now)
+                turns.append((queue, groups_in_turn(queue, each, request, limited, has_room, rates, now)))
             while turns and len(jobs) < request.most:
                 queue, rows = turns.popleft()
                 if (row := next(rows, None)) is not None:
-                    rates.take(queue, row.task)
+                    rates.take(queue, row)
                     jobs.append(self._fetch(row, request, now))
                     turns.append((queue, rows))
         return Fetched(jobs=tuple(jobs), next_due=self._next_due(request, queues, rates, now), now=now, seen=seen)
@@ -171,16 +171,14 @@ class WorkerOperations:
     def _next_due(
         self, request: JobFetchRequest, queues: Sequence[JobQueueRow], rates: FetchAllowance, now: datetime
     ) -> datetime | None:
-        return min(
-            (
-                rates.next_start(queue, subqueue.task, due)
-                for queue in queues
-                for subqueue in queue.subqueues.values()
-                if self._is_for(request, subqueue) and self._may_take(queue, subqueue.task, now)
-                if (due := subqueue.next_due(queue, now)) is not None
-            ),
-            default=None,
+        times = (
+            rates.next_start(queue, subqueue.task, due)
+            for queue in queues
+            for subqueue in queue.subqueues.values()
+            if self._is_for(request, subqueue) and self._may_take(queue, subqueue.task, now)
+            if (due := subqueue.next_due(queue, rates, now)) is not None
         )
+        return min(times, default=None)
 
     async def fetched(self, fetch_id: str) -> list[FetchedJob]:
         self._data.now()
@@ -202,8 +200,8 @@ class WorkerOperations:
         queue = active.queues[row.queue]
         if queue.paused_at is not None:
             return False
-        is_limited = start.runs_handler and (queue.limit or start.rate)
-        if is_limited and not self._data.starts.admit(limits_of(queue, start.rate), now):
+        is_limited = start.runs_handler and (queue.limit or start.rate or start.group_limit)
+        if is_limited and not self._data.starts.admit(queue, start, now):
             return False
         active.move(row, JobState.RUNNING)
         row.attempt += 1
@@ -215,6 +213,9 @@ class WorkerOperations:
         if start.runs_handler:
             self._data.free_dedupe_key(row, Until.STARTED)
         return True
+
+    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
+        self._data.starts.hold_group(queue, group, delay, self._data.now())
 
     async def release(self, jobs: Sequence[FencedId]) -> list[bool]:
         self._data.now()

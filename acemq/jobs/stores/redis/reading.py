@@ -100,7 +100,7 @@ class RedisJobReading:
 
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         check_page(most)
-        largest: list[tuple[str, int]] = []
+        largest: list[tuple[str, int, int | Literal[False]]] = []
         after: str | Literal[False] = ""
         while after is not False:
             above = largest[-1][1] if len(largest) == most else 0
@@ -110,7 +110,15 @@ class RedisJobReading:
             return []
         # A heartbeat may repeat a job.
         runs = Counter({id: name async for _, (id, of_queue, name) in self._all("runs") if of_queue == queue}.values())
-        return [GroupView(name=name, pending=max(0, size - runs[name]), running=runs[name]) for name, size in largest]
+        return [
+            GroupView(
+                name=name,
+                pending=max(0, size - runs[name]),
+                running=runs[name],
+                held_until=to_datetime(until) if until else None,
+            )
+            for name, size, until in largest
+        ]
 
     async def breakers(self) -> list[BreakerState]:
         return [from_lua(BreakerState, each) for each in await self._runner.step("breakers")]

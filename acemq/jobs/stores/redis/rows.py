@@ -10,6 +10,7 @@ import msgspec
 from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
 from acemq.jobs.stores.saga_reasons import as_read, as_stored
 from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Start, Succeed
+from acemq.jobs.values.costs import cost_of, own_group_rate
 
 LARGE_CALL_SIZE = 10_000
 """From this length, a job carries the length of its call, so that a fetch can limit the size of its reply."""
@@ -41,6 +42,11 @@ def new_job(job: NewJob) -> dict[str, Any]:
     call = StoredCall(job.payload, job.content_type, dict(job.headers)).encode()
     fields: dict[str, object] = {name: value for name in _FIELDS_IF_SET if (value := getattr(job, name))}
     fields.update(id=job.id, task=job.task, queue=job.queue, created_by=job.created_by, large_size=large_size(call))
+    if job.headers:
+        if (cost := cost_of(job.headers)) > 1:
+            fields["cost"] = cost
+        if (rate := own_group_rate(job.headers)) is not None:
+            fields["group_rate"] = for_lua(rate)
     if job.max_age is not None:
         fields["max_age"] = to_microseconds(job.max_age)
     if job.dedupe is not None:
@@ -86,6 +92,7 @@ class FetchedRows(msgspec.Struct):
     now: int
     contended: bool
     next_due: int | None = None
+    is_partial: bool = False
 
 
 @lru_cache(maxsize=64)
@@ -128,6 +135,8 @@ def _times_of_start(lease: timedelta, max_age: timedelta | None, rate: RateLimit
 def start_of(start: Start) -> dict[str, object]:
     times = _times_of_start(start.lease, start.max_age, start.rate)
     limits = {"max_attempts": start.max_attempts, "retry_after_crash": start.retry_after_crash}
+    if start.cost > 1 or start.group_limit is not None:
+        limits |= for_lua({"cost": start.cost, "group_limit": start.group_limit})
     return {"job": start.job, "runs_handler": start.runs_handler, **limits, **times}
 
 

@@ -36,7 +36,10 @@ _SHARED_FILES = (
     *("running", "settling"),
 )
 """A file can use what those before it define."""
-_PARTS = (("rounds", "choosing", "fetching"), ("reading", "signals", "controls", "recovery", "schedules", "retention"))
+_PARTS = (
+    ("walks", "rounds", "choosing", "fetching"),
+    ("reading", "signals", "controls", "recovery", "schedules", "retention"),
+)
 """Each has a scope of its own, as Lua allows 200 local names. A call skips the parts after the one with its step."""
 
 

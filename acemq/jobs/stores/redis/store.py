@@ -104,6 +104,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             repairs=True,
             groups=True,
             max_result=MAX_RESULT_BYTES,
+            group_rates=True,
             max_active=max_active,
         )
 
@@ -170,6 +171,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             "most": request.most,
             "lease": to_microseconds(request.lease),
             "rates": for_lua(request.rates),
+            "group_rates": for_lua(request.group_rates) if request.group_rates else None,
             "start": _permit_for_lua(request.start),
         }
         reply: rows.FetchedRows = await self._runner.run("fetch", fields, rows.FetchedRows)
@@ -177,6 +179,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             jobs=tuple(map(rows.fetched_job, reply.jobs)),
             next_due=None if reply.next_due is None else to_datetime(reply.next_due),
             contended=reply.contended,
+            is_partial=reply.is_partial,
             now=to_datetime(reply.now),
             seen=seen,
         )
@@ -193,6 +196,9 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
 
     async def start(self, starts: Sequence[Start]) -> list[bool]:
         return list(await self._runner.run("start", {"starts": [rows.start_of(each) for each in starts]}, Any))
+
+    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
+        await self._runner.step("hold_group", queue=queue, group=group, delay=delay)
 
     async def release(self, jobs: Sequence[FencedId]) -> list[bool]:
         return list(await self._runner.step("release", jobs=jobs))

@@ -17,8 +17,10 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.jobs.stores.sql import followups
+from acemq.jobs.stores.sql.fetch_limits import FetchLimits, Subqueue, is_taken
 from acemq.jobs.stores.sql.groups import TURNS, UNGROUPED, select_in
-from acemq.jobs.stores.sql.rates import allowance, queue_limit
+from acemq.jobs.stores.sql.held_groups import HeldGroups
+from acemq.jobs.stores.sql.rates import queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
     PENDING,
@@ -34,7 +36,7 @@ from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
 from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, oldest_first, round_robin
-from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
+from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest
 
 SUBQUEUES_PER_STATEMENT = 100
 _SIZE_STEP = 20
@@ -49,21 +51,6 @@ _FETCHED_COLUMNS = (
     *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids", "requeued_by"),
 )
 _order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
-
-
-class Subqueue(msgspec.Struct, frozen=True):
-    queue: str
-    task: str
-    node: str
-    rank_key: int
-    cap: int | None
-    generation: int | None
-    """The generation of the task's circuit breaker."""
-    probes: int | None
-    """How many jobs of the task may run at once, while its breaker is half-open."""
-    rates: tuple[RateLimit, ...]
-    """The rate limits of its queue and of its task."""
-    group_cap: int | None
 
 
 def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched:
@@ -83,7 +70,7 @@ def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched
 
 def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], turns: Turns) -> Fetched:
     subqueues = _open_subqueues(tx, request, found)
-    limits = _Limits(tx, request.most)
+    limits = FetchLimits(tx, request.most)
     firsts = _first_jobs(tx, subqueues, 1, finds_groups=tx.tables.has_groups)
     due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
     heads = [row for row in firsts if row["due_at"] <= tx.now]
@@ -91,23 +78,25 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], t
     if shared:
         taken, started = _take_in_turns(tx, request, _list_in_turns(tx, request, heads, shared, limits, turns), limits)
         for each in (row["subqueue"] for row in heads if len(taken) < request.most):
-            if each.group_cap is not None:  # its first job may be held, and a later one not
+            if each.limits_groups:  # its first job may be held, and a later one not
                 values = {**_keys([each]), "now": tx.now, "most": 1}
                 due_later += tx.connection.scalars(_select_next_due(tx.tables), values)
     else:
         taken, started = _take_oldest(tx, request, [row["subqueue"] for row in heads], limits)
+    due_later += filter(None, [each.close() for each in limits.held_groups.values()])
     generations = {each.task: each.generation for each in subqueues}
     return Fetched(
         jobs=tuple([to_fetched(row, generations[row["task"]], row["id"] in started) for row in taken]),
         next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
         used_up=frozenset(limits.used_up),
         contended=limits.contended,
+        is_partial=any(each.only is not None for each in limits.held_groups.values()),
         now=to_time(tx.now),
     )
 
 
 def _take_oldest(
-    tx: JobTransaction, request: JobFetchRequest, ready: list[Subqueue], limits: _Limits
+    tx: JobTransaction, request: JobFetchRequest, ready: list[Subqueue], limits: FetchLimits
 ) -> tuple[list[Row], set[str]]:
     """Return the jobs that the worker gets, and the ids of those that are started."""
     taken: list[Row] = []
@@ -117,19 +106,25 @@ def _take_oldest(
     while quotas := _choose(tx, ready, request.most - len(taken), limits, request):
         for subqueue, quota in quotas.items():
             values = {"most": quota, "now": tx.now, "least_fence": tx.least_fence}
-            rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), **values})
+            locked = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), **values})
+            limits.use(subqueue, -quota)
+            rows = limits.take(subqueue, locked)
             started.update(_take(tx, rows, request, is_limited=limits.apply_to(subqueue)))
             taken += rows
-            is_locked = is_locked or not rows
+            is_locked = is_locked or not locked
             if len(rows) < quota:
-                limits.use(subqueue, len(rows) - quota)
                 ready.remove(subqueue)
     limits.contended |= is_locked and not taken
     return in_order(taken, request), started
 
 
 def _list_in_turns(
-    tx: JobTransaction, request: JobFetchRequest, firsts: Sequence[Row], shared: set[str], limits: _Limits, turns: Turns
+    tx: JobTransaction,
+    request: JobFetchRequest,
+    firsts: Sequence[Row],
+    shared: set[str],
+    limits: FetchLimits,
+    turns: Turns,
 ) -> Iterator[Row]:
     """Yield the due jobs that the limits allow. `shared`: the queues that have groups."""
     heads: list[Row] = [
@@ -137,6 +132,8 @@ def _list_in_turns(
     ]
     grouped = [_key(row["subqueue"]) for row in heads if row["queue"] in shared]
     limits.contended |= turns.admit(tx, request.queues, grouped, request.most)
+    for queue in {row["queue"] for row in heads if row["subqueue"].group_rate is not None} & shared:
+        limits.held_groups[queue] = HeldGroups(tx, queue, turns.pauses[queue, request.tasks], request.most)
 
     def read(head: Row, most: int) -> list[Row]:
         return [{**head, **row} for row in _first_jobs(tx, [head["subqueue"]], most) if row["due_at"] <= tx.now]
@@ -150,8 +147,10 @@ def _list_in_turns(
             yield from oldest_first(heads, read, limits.allow)
             return
         last = UNGROUPED if heads[0]["subqueue"].group_cap == 0 else TURNS
-        for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow, limits.capped(heads[0])):
-            turns.move_past(row["turn"], *lanes(heads))
+        held = limits.held_groups.get(heads[0]["queue"])
+        for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow, limits.capped(heads[0]), held):
+            if held is None or held.only is None:
+                turns.move_past(row["turn"], *lanes(heads))
             yield row
 
     places = {queue: place for place, queue in enumerate(rotated(request))}
@@ -163,7 +162,7 @@ def _list_in_turns(
 
 
 def _take_in_turns(
-    tx: JobTransaction, request: JobFetchRequest, listed: Iterator[Row], limits: _Limits
+    tx: JobTransaction, request: JobFetchRequest, listed: Iterator[Row], limits: FetchLimits
 ) -> tuple[list[Row], set[str]]:
     taken: list[Row] = []
     is_locked = False
@@ -217,14 +216,15 @@ def _open_subqueues(tx: JobTransaction, request: JobFetchRequest, found: Sequenc
         half_open = row["state"] == OPEN and row["until"] is not None and row["until"] <= tx.now
         if row["task"] in request.tasks and (not row["state"] or half_open) and row["cap"] != 0:
             key = (row["queue"], row["task"], row["node"], row["rank_key"])
-            rates = tuple(filter(None, (queue_limit(row["queue"], row), request.rates.get(row["task"]))))
+            of_task = request.rates.get(row["task"]), request.group_rates.get(row["task"])
+            rates = tuple(filter(None, (queue_limit(row["queue"], row), of_task[0])))
             probes = row["probes"] if half_open else None
-            made.append(Subqueue(*key, row["cap"], row["generation"], probes, rates, row.get("group_cap")))
+            made.append(Subqueue(*key, row["cap"], row["generation"], probes, rates, row.get("group_cap"), *of_task))
     return made
 
 
 def _choose(
-    tx: JobTransaction, ready: Sequence[Subqueue], most: int, limits: _Limits, request: JobFetchRequest
+    tx: JobTransaction, ready: Sequence[Subqueue], most: int, limits: FetchLimits, request: JobFetchRequest
 ) -> dict[Subqueue, int]:
     """Return how many jobs to take from which sub-queue."""
     with_room = [each for each in ready if most > 0 and limits.room_in(each, 1)]
@@ -360,119 +360,13 @@ def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[A
     )
 
 
-class _Limits:
-    """Counts the running jobs of queues and groups with a cap, and of tasks with a half-open breaker.
-
-    The row of the queue or breaker stays locked until the commit, so that the count stays right. A rate limit is
-    only read here, so that the worker fetches no jobs that it would have to release.
-    """
-
-    def __init__(self, tx: JobTransaction, wanted: int) -> None:
-        self._tx, self._wanted = tx, wanted
-        self._starts: dict[str, int] = {}
-        self.next_starts: list[int] = []
-        """The times at which the rate limits allow more starts."""
-        self.used_up: set[str] = set()
-        self._room: dict[tuple[str, str], int] = {}
-        self._in_groups: dict[str, Counter[int] | None] = {}
-        """Running jobs by queue and turn. `None`: another worker is counting."""
-        self.contended = False
-        """Another worker is counting. Its queue or task has no room for this one."""
-
-    def apply_to(self, subqueue: Subqueue) -> bool:
-        return bool(subqueue.rates or self._limits_of(subqueue)) or subqueue.group_cap is not None
-
-    def allow(self, job: Row) -> bool:
-        """Whether there is room for one more job of this sub-queue and turn."""
-        subqueue: Subqueue = job["subqueue"]
-        if subqueue.group_cap is not None:
-            if subqueue.queue not in self._in_groups:
-                self._in_groups[subqueue.queue] = self._count_groups(subqueue.queue)
-            running = self._in_groups[subqueue.queue]
-            if running is None or (job["turn"] != UNGROUPED and running[job["turn"]] >= subqueue.group_cap):
-                return False
-        return self.room_in(subqueue, 1) > 0
-
-    def capped(self, job: Row) -> list[int]:
-        """Return the turns of the groups at their cap. `allow` must have seen a job of this queue."""
-        running = self._in_groups.get(job["queue"]) or Counter[int]()
-        return sorted(turn for turn, jobs in running.items() if turn and jobs >= job["subqueue"].group_cap)
-
-    def count(self, job: Row, change: int) -> Row:
-        self.use(job["subqueue"], change)
-        if (running := self._in_groups.get(job["queue"])) is not None:
-            running[job["turn"]] += change
-        return job
-
-    def room_in(self, subqueue: Subqueue, quota: int) -> int:
-        """Return how many of `quota` jobs may be taken."""
-        for rate in subqueue.rates:
-            quota = min(quota, self._starts_left(rate))
-        for key, most in self._limits_of(subqueue):
-            if key not in self._room:
-                self._room[key] = self._count(*key, most)
-            quota = min(quota, self._room[key])
-        return max(0, quota)
-
-    def use(self, subqueue: Subqueue, jobs: int) -> None:
-        for key, _ in self._limits_of(subqueue):
-            self._room[key] -= jobs
-        for rate in subqueue.rates:
-            self._starts[rate.key] -= jobs
-
-    def _starts_left(self, rate: RateLimit) -> int:
-        if rate.key not in self._starts:
-            allowed = allowance(self._tx, rate, self._wanted)
-            self._starts[rate.key] = allowed.starts
-            if not allowed.starts:
-                self.used_up.add(rate.key)
-            if allowed.next_start is not None:
-                self.next_starts.append(allowed.next_start)
-        return self._starts[rate.key]
-
-    def _limits_of(self, subqueue: Subqueue) -> list[tuple[tuple[str, str], int]]:
-        limits = [(("queue", subqueue.queue), subqueue.cap), (("task", subqueue.task), subqueue.probes)]
-        return [(key, most) for key, most in limits if most is not None]
-
-    def _count_groups(self, queue: str) -> Counter[int] | None:
-        tx = self._tx
-        q = self._tx.tables.queues.c
-        c = self._tx.tables.jobs.c
-        if not tx.lock(sa.select(q.name).where(q.name == queue), skip=True):
-            self.contended = True
-            return None
-        return Counter(tx.connection.scalars(sa.select(c.turn).where(_is_taken(tx), c.queue == queue)))
-
-    def _count(self, kind: str, name: str, most: int) -> int:
-        tables = self._tx.tables
-        j = self._tx.tables.jobs
-        if kind == "queue":
-            row = self._tx.lock(sa.select(tables.queues.c.cap).where(tables.queues.c.name == name), skip=True)
-            most = row[0]["cap"] if row and row[0]["cap"] is not None else most
-        else:
-            row = self._tx.lock(sa.select(tables.breakers.c.task).where(tables.breakers.c.task == name), skip=True)
-        if not row:
-            self.contended = True
-            return 0
-        running = sa.select(sa.func.count()).select_from(j).where(_is_taken(self._tx), j.c[kind] == name)
-        return most - self._tx.connection.execute(running).scalar_one()
-
-
-def _is_taken(tx: JobTransaction) -> sa.ColumnElement[bool]:
-    """Fetched or running, in the words of the index."""
-    state = tx.tables.jobs.c.state
-    if tx.dialect in ("mysql", "mariadb"):
-        return state.in_([1, 2])
-    return state > sa.literal_column("0")
-
-
 def fetched(tx: JobTransaction, fetch_id: str) -> list[FetchedJob]:
     j = tx.tables.jobs
     b = tx.tables.breakers
     statement = (
         sa.select(j, b.c.generation)
         .select_from(j.outerjoin(b, b.c.task == j.c.task))
-        .where(_is_taken(tx), j.c.state == FETCHED, j.c.fetch_id == fetch_id)
+        .where(is_taken(tx), j.c.state == FETCHED, j.c.fetch_id == fetch_id)
     )
     rows = sorted(tx.all(statement), key=_order_in_queue)
     return [to_fetched(row, row["generation"]) for row in rows]

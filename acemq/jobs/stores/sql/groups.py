@@ -14,9 +14,9 @@ import sqlalchemy as sa
 
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq.jobs.stores.sql.layout import find_groups
-from acemq.jobs.stores.sql.rows import PENDING, Row, Values, to_headers
+from acemq.jobs.stores.sql.rows import PENDING, Row, Values, to_headers, to_time
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
-from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks
+from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
 from acemq.jobs.values import GROUP_HEADER, GroupView
 
 UNGROUPED = 0
@@ -29,6 +29,17 @@ _ADMITTED_AT_ONCE = 10_000
 @lru_cache(maxsize=4_096)
 def turn_of(group: str | None) -> int:
     return UNGROUPED if group is None else 1 + stable_hash(group) % (TURNS - 1)
+
+
+def holds_key(queue: str) -> str:
+    """Return the key of `job_starts` under which the held groups of a queue are stored."""
+    return f"holds:{queue}"
+
+
+def select_hold(tables: JobTables, queue: str, turn: Any) -> sa.ScalarSelect[int]:
+    """Select the end of the last hold of a group."""
+    s = tables.starts.c
+    return sa.select(s.at).where(s.rate_key == holds_key(queue), s.number == turn).scalar_subquery()
 
 
 def group_of(row: Row) -> str | None:
@@ -112,10 +123,17 @@ def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
     c = tx.tables.jobs.c
     size = sa.func.count()
     running = sa.func.count(sa.case((c.state > PENDING, 1)))
-    found = sa.select(size.label("size"), running.label("running"), sa.func.min(c.headers).label("headers"))
-    rows = tx.all(found.where(c.queue == queue, c.turn > UNGROUPED).group_by(c.turn).order_by(size.desc()).limit(most))
+    found = sa.select(c.turn, size.label("size"), running.label("running"), sa.func.min(c.headers).label("headers"))
+    found = found.where(c.queue == queue, c.turn > UNGROUPED).group_by(c.turn).order_by(size.desc()).limit(most)
+    sizes = found.subquery()
+    rows = tx.all(sa.select(sizes, select_hold(tx.tables, queue, sizes.c.turn).label("hold"), clock_of(tx.tables)))
     views = (
-        GroupView(name=group_of(row) or "", pending=row["size"] - row["running"], running=row["running"])
+        GroupView(
+            name=group_of(row) or "",
+            pending=row["size"] - row["running"],
+            running=row["running"],
+            held_until=to_time(row["hold"]) if (row["hold"] or 0) > tx.now else None,
+        )
         for row in rows
     )
     return sorted(views, key=lambda each: (-each.pending - each.running, each.name))

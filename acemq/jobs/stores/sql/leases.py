@@ -7,8 +7,10 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.sql.group_rates import QueueGroup
+from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.inserting import lock_keys
-from acemq.jobs.stores.sql.rates import admit, queue_limit
+from acemq.jobs.stores.sql.rates import Demand, admit, queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
     RUNNING,
@@ -21,7 +23,7 @@ from acemq.jobs.stores.sql.rows import (
     to_time,
 )
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import FencedId, Heartbeat, HeartbeatResult, Start, Watched, WorkerRecord
+from acemq.jobs.values import FencedId, Heartbeat, HeartbeatResult, RateLimit, Start, Watched, WorkerRecord
 
 
 def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
@@ -81,12 +83,20 @@ def _allowed(tx: JobTransaction, starts: Sequence[Start], queues: Mapping[Fenced
     rows = tx.all(sa.select(q.name, q.paused_at, q.rate_starts, q.rate_per).where(q.name.in_(set(queues.values()))))
     paused = {row["name"] for row in rows if row["paused_at"] is not None}
     rates = {row["name"]: queue_limit(row["name"], row) for row in rows}
-    limits = {
-        each.job.id: tuple(filter(None, (rates.get(queue), each.rate))) if each.runs_handler else ()
+    demands = {
+        each.job.id: _demand_of(each, queue, rates.get(queue))
         for each in starts
         if (queue := queues.get(each.job)) and queue not in paused
     }
-    return admit(tx, limits) if any(limits.values()) else set(limits)
+    return admit(tx, demands) if any(each.amounts or each.of_group for each in demands.values()) else set(demands)
+
+
+def _demand_of(start: Start, queue: str, of_queue: RateLimit | None) -> Demand:
+    if not start.runs_handler:
+        return Demand()
+    amounts = [(limit, amount) for limit, amount in ((of_queue, 1), (start.rate, start.cost)) if limit is not None]
+    limit = start.group_limit
+    return Demand(amounts, None if limit is None else (QueueGroup(queue, turn_of(limit.group)), limit.rate), start.cost)
 
 
 def free_keys(tx: JobTransaction, ids: Sequence[str]) -> None:

@@ -11,6 +11,7 @@ from acemq.jobs.stores.rules import check_page, storable
 from acemq.jobs.stores.saga_reasons import MARKS, stored_filter
 from acemq.jobs.stores.sql.ending import MINUTE
 from acemq.jobs.stores.sql.fetching import SUBQUEUES_PER_STATEMENT
+from acemq.jobs.stores.sql.groups import holds_key, select_hold
 from acemq.jobs.stores.sql.rates import queue_rate, rate_holds
 from acemq.jobs.stores.sql.reading import open_breakers, records
 from acemq.jobs.stores.sql.rows import (
@@ -216,13 +217,15 @@ def queues(tx: JobTransaction) -> list[QueueView]:
     names = sa.union(sa.select(q.c.name), sa.select(tx.tables.subqueue_rows.c.queue)).subquery()
     known = sa.select(names, *(column for column in q.c if column is not q.c.name)).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
+    views: list[QueueView] = []
     for row in rows:
-        counts[row["name"]] |= _count_pending(tx, row["name"])
-    return [_queue_view(row, counts[row["name"]], free, held) for row in rows]
+        pending, held_groups = _count_pending(tx, row["name"])
+        views.append(replace(_queue_view(row, counts[row["name"]] | pending, free, held), held_groups=held_groups))
+    return views
 
 
-def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
-    """Return the counts by state. That of `PENDING` includes the blocked and the suspended jobs."""
+def _count_pending(tx: JobTransaction, queue: str) -> tuple[dict[int, int], int]:
+    """Return the counts by state, and that of held groups. `PENDING` includes the blocked and the suspended jobs."""
     c = tx.tables.jobs.c
     pending = sa.select(c.task).where(c.state == sa.literal_column(str(PENDING)), c.queue == queue)
     # The order is that of the index. Otherwise PostgreSQL may search the table for them.
@@ -235,8 +238,10 @@ def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
     # No index has the suspended jobs, so they are looked for only among the counted ones.
     first = pending.with_only_columns(c.waiting, c.due_at).limit(MAX_COUNTED_JOBS).subquery()
     asleep = sa.select(sa.func.count()).where(first.c.waiting == SUSPENDED, first.c.due_at > tx.now).scalar_subquery()
-    free, locked, waiting, suspended = map(int, tx.connection.execute(sa.select(*counts, asleep)).one())
-    return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting, SUSPENDED: suspended}
+    s = tx.tables.starts.c
+    holds = sa.select(sa.func.count()).where(s.rate_key == holds_key(queue), s.at > tx.now).scalar_subquery()
+    free, locked, waiting, suspended, held = map(int, tx.connection.execute(sa.select(*counts, asleep, holds)).one())
+    return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting, SUSPENDED: suspended}, held
 
 
 def _queue_view(
@@ -278,22 +283,28 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
     now = to_time(tx.now)
     open_tasks = {task for task, breaker in open_breakers(tx).items() if breaker.holds_jobs(now)}
     holds = rate_holds(tx)
+    turn = j.c.turn if tx.tables.has_groups else sa.literal_column("0").label("turn")
     free: dict[str, datetime] = {}
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):
         first = [
-            sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at)
+            sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at, turn)
             .where(j.c.state == sa.literal_column(str(PENDING)), *(j.c[name] == value for name, value in each.items()))
             .order_by(j.c.due_at)  # For `min`, PostgreSQL would read all jobs of a sub-queue that it takes to be small.
             .limit(1)
             .subquery()
             for number, each in enumerate(chunk)
         ]
-        for row in tx.all(sa.union_all(*(sa.select(each) for each in first))):
+        with_holds = (
+            sa.select(each, select_hold(tx.tables, subqueue["queue"], each.c.turn).label("hold"))
+            for each, subqueue in zip(first, chunk, strict=True)
+        )
+        for row in tx.all(sa.union_all(*with_holds)):
             if row["due_at"] <= tx.now:
                 subqueue = chunk[int(row["number"])]
                 due_at = to_time(row["due_at"])
-                runnable = runnable_from(holds, subqueue["queue"], subqueue["task"], due_at)
+                after_hold = to_time(max(row["due_at"], row["hold"] or 0))
+                runnable = runnable_from(holds, subqueue["queue"], subqueue["task"], None, after_hold)
                 if runnable > now or subqueue["task"] in open_tasks:
                     place = held
                     due = due_at

@@ -203,7 +203,7 @@ class FastSteps:
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
-        if any(each.rate or not each.runs_handler for each in starts):
+        if any(each.rate or each.group_limit or not each.runs_handler for each in starts):
             return None
         rows = [
             (each.job.id, each.job.fence, *_terms(each.lease, each.max_attempts, each.max_age, each.retry_after_crash))
@@ -275,7 +275,7 @@ class FastSteps:
 def _fetch_values(request: JobFetchRequest, bookmarks: str | None, floor: int) -> tuple[object, ...]:
     where = (rotated(request), list(request.tasks), request.node, bookmarks)
     values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
-    return *where, *values, *_permit(request.start), list(request.rates), floor
+    return *where, *values, *_permit(request.start), [*request.rates, *request.group_rates], floor
 
 
 def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:

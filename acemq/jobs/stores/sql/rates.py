@@ -2,10 +2,13 @@
 
 The starts of a limit are numbered. Under a limit of 100, start number 350 needs number 250 to be a period old. So a
 check reads as many rows as there are jobs to start, however high the limit is.
+
+A start with a cost takes so many numbers, and has one row, with the first. If it exceeds the rate, the row that the
+next check reads gets a later time, which prolongs the hold. `group_rates.py` has the rates of groups.
 """
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
 
@@ -13,10 +16,13 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.core.clock import Clock
+from acemq.jobs.stores.sql.group_rates import AFTER_GROUP_KEYS, GroupStarts, QueueGroup, end_of_excess
+from acemq.jobs.stores.sql.groups import holds_key, turn_of
 from acemq.jobs.stores.sql.rows import Row, to_microseconds, to_time
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key
+from acemq.jobs.values.costs import group_rate_key
 
 HOLD_REMEMBERED_SECONDS = 1.0
 """A busy worker notices so much later that an operator has raised a limit."""
@@ -27,6 +33,15 @@ class Allowance(msgspec.Struct, frozen=True):
     """How many jobs may start now."""
     next_start: int | None = None
     """The time at which one more job may start, if that is known."""
+
+
+class Demand(msgspec.Struct, frozen=True):
+    """What the start of one job counts toward."""
+
+    amounts: Sequence[tuple[RateLimit, int]] = ()
+    """The limits of its queue and its task, each with the amount that the start takes of it."""
+    of_group: tuple[QueueGroup, Rate] | None = None
+    cost: int = 1
 
 
 def queue_rate(row: Row) -> Rate | None:
@@ -62,19 +77,34 @@ def _select_first_recent(tables: JobTables) -> sa.Executable:
     )
 
 
-def admit(tx: JobTransaction, jobs: Mapping[str, Sequence[RateLimit]]) -> set[str]:
+def admit(tx: JobTransaction, jobs: Mapping[str, Demand]) -> set[str]:
     """Count the starts of those jobs that all their limits allow, the first ones first. Returns their ids."""
-    limits = {limit.key: limit for of_job in jobs.values() for limit in of_job}
-    started = {key: _lock(tx, key) for key in sorted(limits)}  # Without a fixed order, two transactions would deadlock.
-    room = {key: allowance(tx, limit, len(jobs)).starts for key, limit in limits.items()}
+    limits = {limit.key: limit for job in jobs.values() for limit, _ in job.amounts}
+    all_costs = sum(job.cost for job in jobs.values())
+    of_groups = Counter[QueueGroup]()
+    for job in jobs.values():
+        if job.of_group is not None:
+            of_groups[job.of_group[0]] += job.cost
+    # Without a fixed order of the locks, two transactions would deadlock.
+    groups = GroupStarts(tx, {job.of_group: of_groups[job.of_group[0]] for job in jobs.values() if job.of_group})
+    started = {key: _lock(tx, key) for key in sorted(limits)}
+    room = {key: allowance(tx, limit, all_costs).starts for key, limit in limits.items()}
     used: Counter[str] = Counter()
+    numbers: defaultdict[str, list[int]] = defaultdict(list)
     admitted: set[str] = set()
-    for job_id, of_job in jobs.items():
-        if all(used[limit.key] < room[limit.key] for limit in of_job):
-            used.update(limit.key for limit in of_job)
+    for job_id, job in jobs.items():
+        if job.of_group is not None and not groups.has_room(*job.of_group):
+            continue
+        if all(used[limit.key] < room[limit.key] for limit, _ in job.amounts):
+            for limit, amount in job.amounts:
+                numbers[limit.key].append(started[limit.key] + used[limit.key] + 1)
+                used[limit.key] += amount
+            if job.of_group is not None:
+                groups.count(*job.of_group, job.cost)
             admitted.add(job_id)
-    for key, count in used.items():
-        _record(tx, limits[key], started[key] + 1, started[key] + count)
+    groups.write()
+    for key, amount in used.items():
+        _record(tx, limits[key], numbers[key], started[key] + amount, amount - room[key])
     return admitted
 
 
@@ -87,12 +117,16 @@ def _lock(tx: JobTransaction, key: str) -> int:
     return int(rows[0]["started"])
 
 
-def _record(tx: JobTransaction, limit: RateLimit, first: int, last: int) -> None:
+def _record(tx: JobTransaction, limit: RateLimit, numbers: Sequence[int], last: int, excess: int) -> None:
     s = tx.tables.starts
+    per = to_microseconds(limit.rate.per)
     most = limit.rate.starts
-    start = {"rate_key": limit.key, "at": tx.now, "expires_at": tx.now + to_microseconds(limit.rate.per)}
-    tx.insert(s, [{**start, "number": number} for number in range(first, last + 1)])
-    tx.change(sa.delete(s).where(s.c.rate_key == limit.key, s.c.number.between(first - most, last - most)))
+    start = {"rate_key": limit.key, "at": tx.now, "expires_at": tx.now + per}
+    tx.insert(s, [{**start, "number": number} for number in numbers])
+    if excess > 0:
+        end = end_of_excess(tx, limit, last, excess)
+        tx.upsert(s, {"rate_key": limit.key, "number": last - most + 1, "at": end - per, "expires_at": end})
+    tx.change(sa.delete(s).where(s.c.rate_key == limit.key, s.c.number.between(numbers[0] - most, last - most)))
     _update(tx, limit.key, started=last)
     if until := allowance(tx, limit, 1).next_start:
         _update(tx, limit.key, held_until=until)
@@ -136,6 +170,19 @@ class UsedUpLimits:
         return msgspec.structs.replace(request, queues=queues, tasks=request.tasks - held)
 
 
-def rate_holds(tx: JobTransaction) -> dict[str, datetime]:
-    """Return until when each limit was last used up. It is for readers, who may not know the rates of tasks."""
-    return {row["rate_key"]: to_time(row["held_until"] or 0) for row in tx.all(sa.select(tx.tables.rates))}
+def rate_holds(tx: JobTransaction, groups: Collection[tuple[str, str]] = ()) -> dict[str, datetime]:
+    """Return until when each limit was last used up. It is for readers, who may not know the rates of tasks.
+
+    Of the groups, it reads only the given ones, each named with its queue.
+    """
+    r = tx.tables.rates.c
+    s = tx.tables.starts.c
+    keys = {(holds_key(queue), turn_of(group)): group_rate_key(queue, group) for queue, group in groups}
+    found = [sa.select(r.rate_key, r.held_until, sa.null().label("turn")).where(r.rate_key > AFTER_GROUP_KEYS)]
+    if keys:
+        queues, turns = map(set, zip(*keys, strict=True))
+        found.append(sa.select(s.rate_key, s.at, s.number).where(s.rate_key.in_(queues), s.number.in_(turns)))
+    return {
+        keys.get((row["rate_key"], row["turn"]), row["rate_key"]): to_time(row["held_until"] or 0)
+        for row in tx.all(sa.union_all(*found))
+    }

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT
 from acemq.jobs.stores.saga_reasons import as_read
 from acemq.jobs.stores.sql.fetching import CLOSED
+from acemq.jobs.stores.sql.groups import group_of
 from acemq.jobs.stores.sql.rates import rate_holds
 from acemq.jobs.stores.sql.results import to_result
 from acemq.jobs.stores.sql.rows import (
@@ -128,7 +129,7 @@ def attempts_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[list[Attemp
 def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRecord]:
     if place is not Place.ACTIVE:
         return [to_record(place, row) for row in rows]
-    surroundings = cache(lambda: _surroundings(tx))
+    surroundings = cache(lambda: _surroundings(tx, rows))
 
     def record(row: Row) -> JobRecord:
         job = to_record(place, row)
@@ -141,11 +142,11 @@ def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRe
     return [record(row) for row in rows]
 
 
-def _surroundings(tx: JobTransaction) -> Surroundings:
+def _surroundings(tx: JobTransaction, rows: Sequence[Row]) -> Surroundings:
     q = tx.tables.queues
     return Surroundings(
         breakers=open_breakers(tx),
-        held_until=rate_holds(tx),
+        held_until=rate_holds(tx, {(row["queue"], group) for row in rows if (group := group_of(row))}),
         paused=set(tx.connection.scalars(sa.select(q.c.name).where(q.c.paused_at.is_not(None)))),
         live_workers=live_workers(tx),
     )

@@ -12,6 +12,7 @@ from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.controls import lock_queue
 from acemq.jobs.stores.sql.dead import delete_ended
 from acemq.jobs.stores.sql.ending import MINUTE
+from acemq.jobs.stores.sql.group_rates import purge_idle_groups
 from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Actor, Purged, Retention
@@ -66,6 +67,7 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
         + _purge(tx, tables.claims, t.expires_at, timedelta(), most)
         + _delete(tx, tables.claims, is_orphan, most),
         other=sum(_purge(tx, table, at, kept, most) for table, at, kept in old)
+        + purge_idle_groups(tx, most)
         + _delete(tx, tables.ticks, is_gone_node, most)
         + _purge(tx, tables.series, tables.series.c.minute, retention.series, most, unit=MINUTE),
     )

@@ -37,6 +37,7 @@ from acemq.jobs.stores.sql import (
     fetching,
     followups,
     frozen,
+    group_rates,
     inserting,
     leases,
     reading,
@@ -60,6 +61,7 @@ from acemq.jobs.stores.sql.results import (
     result_of_each,
     steps_of_each,
 )
+from acemq.jobs.stores.sql.rows import to_microseconds
 from acemq.jobs.stores.sql.single_insert import insert_for_caller
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
@@ -169,6 +171,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             repairs=True,
             groups=True,
             max_result=MAX_RESULT_BYTES,
+            group_rates=True,
         )
 
     @property
@@ -311,6 +314,9 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         fast = self._runner.fast if starts else None
         done = None if fast is None else await self._runner.run_fast(partial(fast.start, starts=starts))
         return await self._runner.run(partial(leases.start, starts=starts)) if done is None else done
+
+    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
+        await self._runner.run(partial(group_rates.hold_group, queue=queue, group=group, delay=to_microseconds(delay)))
 
     async def undo_starts(self, worker: str, fetch_id: str) -> None:
         await self._runner.run(partial(start_permits.undo_starts, worker=worker, fetch_id=fetch_id))

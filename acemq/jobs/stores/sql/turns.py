@@ -22,7 +22,7 @@ the same groups each time that this task has no room.
 
 import random
 from bisect import bisect_left
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from heapq import merge
@@ -33,6 +33,7 @@ import sqlalchemy as sa
 
 from acemq.core.clock import Clock
 from acemq.jobs.stores.sql.groups import ALL_JOBS, TURNS, UNGROUPED, admit, select_in
+from acemq.jobs.stores.sql.held_groups import HeldGroups, WalkPause
 from acemq.jobs.stores.sql.rows import Row, Values
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction
@@ -59,6 +60,8 @@ class Turns:
         self.start = random.randrange(TURNS)
         self.cursors: dict[Lane, tuple[int, int]] = {}
         """The number of the last move, and its turn."""
+        self.pauses: defaultdict[tuple[str, frozenset[str]], WalkPause] = defaultdict(WalkPause)
+        """By queue, and by the tasks of the worker."""
         self._moves = count()
         self._next_sweeps: dict[tuple[str, ...], float] = {}
 
@@ -96,29 +99,45 @@ class Turns:
 
 
 def in_turns(
-    tx: JobTransaction, heads: Sequence[Row], cursor: int, last: int, may_take: _Check, capped: Sequence[int]
+    tx: JobTransaction,
+    heads: Sequence[Row],
+    cursor: int,
+    last: int,
+    may_take: _Check,
+    capped: Sequence[int],
+    held: HeldGroups | None,
 ) -> Iterator[Row]:
     """Yield one job of each group, and go round again. It reads jobs only when they are asked for, and locks none.
 
     `heads`: a row for each sub-queue, with its key. `last`: the highest turn that counts.
-    `capped`: the turns of the groups that are at their cap, in order.
+    `capped`: the turns of the groups that are at their cap, in order. `held`: given if a task has a group rate.
     """
 
     def read(head: Row, low: int, high: int, most: int, skipped: Sequence[int] = ()) -> list[Row]:
         values = {**{name: head[name] for name in SUBQUEUE_KEY}, "low": low, "high": high, "most": most, "now": tx.now}
-        found = tx.all(_select_turns(tx.tables, low == high, bool(skipped)), {**values, "skipped": skipped})
-        return [{**head, **row} for row in found]
+        statement = _select_turns(tx.tables, low == high, bool(skipped), head["subqueue"].counts_costs)
+        return [{**head, **row} for row in tx.all(statement, {**values, "skipped": skipped})]
 
     def firsts_in(head: Row) -> Iterator[Row]:
         for low, high in ((cursor + 1, last), (UNGROUPED, min(cursor, last))):
             skipped: Sequence[int] = ()
-            while low <= high and may_take(head) and (rows := read(head, low, high, 1, skipped)):
+            while low <= high and may_take(head):
+                rows = read(head, low, high, 1, skipped)
+                if held is not None:
+                    held.passed += bisect_left(skipped, rows[0]["turn"] if rows else high)
+                if not rows:
+                    break
                 yield rows[0]
                 low = rows[0]["turn"] + 1
                 at = bisect_left(capped, low)  # a long list takes time, so it is sent only after a capped group
                 skipped = capped[at : at + ROWS_PER_STATEMENT] if low - 1 in capped[at - 1 : at] else ()
+                if held is not None and head["subqueue"].group_rate is not None:
+                    skipped = held.held_after(low - 1) or skipped
 
-    firsts = merge(*map(firsts_in, heads), key=lambda row: _distance(cursor, row["turn"]))
+    if held is not None and held.only is not None:
+        firsts = (row for turn in held.only for head in heads if turn <= last for row in read(head, turn, turn, 1))
+    else:
+        firsts = merge(*map(firsts_in, heads), key=lambda row: _distance(cursor, row["turn"]))
     return round_robin(
         oldest_first(list(alike), lambda row, most: read(row, row["turn"], row["turn"], most), may_take)
         for _, alike in groupby(firsts, itemgetter("turn"))
@@ -153,13 +172,14 @@ def _distance(cursor: int, turn: int) -> int:
     return (turn - cursor - 1) % TURNS
 
 
-@lru_cache(maxsize=16)
-def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Executable:
+@lru_cache(maxsize=32)
+def _select_turns(tables: JobTables, is_one_group: bool, skips: bool, has_costs: bool) -> sa.Executable:
     """Build the statement that reads due jobs of a sub-queue, from the turn `low` to the turn `high`.
 
     `is_one_group`: compare the turn for equality. For a range of one turn, MariaDB would sort all jobs of the group.
     `skips`: pass over the groups in `skipped`. With `NOT IN`, PostgreSQL and SQLite would read all jobs of these
     groups. So there, a recursive query walks from one group to the next, up to the first that is not skipped.
+    `has_costs`: read the headers too, for the cost and the group rate of each job.
     """
     c = tables.jobs.c
     key = {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
@@ -167,7 +187,7 @@ def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Exec
     skipped = sa.bindparam("skipped", type_=sa.BigInteger, expanding=True)
     if is_one_group:
         key["turn"] = sa.bindparam("low")
-    found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"])
+    found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"], *[c.headers] * has_costs)
     if skips and tables.dialect in MYSQL:
         found = found.where(c.turn.not_in(skipped))
     elif skips:

@@ -307,7 +307,15 @@ class JobRun:
 
     def decide(self, result: object) -> JobOutcome | None:
         """Return what becomes of the job if its handler ends with this result."""
-        outcome = decide(self.job.job, result, self.task, self.attempt, self.cancelled, is_resumable=self._is_resumable)
+        outcome = decide(
+            self.job.job,
+            result,
+            self.task,
+            self.attempt,
+            self.cancelled,
+            is_resumable=self._is_resumable,
+            on_throttled=self.findings.note_throttled,
+        )
         return self.findings.amend(outcome, result)
 
     @property

@@ -189,7 +189,8 @@ class SagaJobRun:
 
     async def _decide(self, error: BaseException) -> JobOutcome | None:
         """Apply the saga's retry policy to the failure of a step or an undo function."""
-        outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        on_throttled = self._run.findings.note_throttled
+        outcome = decide(self._job, error, self._plan.rules, self._tries, None, on_throttled=on_throttled)
         max_age = self._plan.rules.defaults.retry.max_age
         if isinstance(outcome, Retry) and max_age is not None and await self._time_of_retries() >= max_age:
             return Bury(job=self._job, reason=outcome.reason, failure=outcome.failure)

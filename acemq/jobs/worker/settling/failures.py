@@ -3,7 +3,7 @@
 import logging
 import math
 import shlex
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeGuard
@@ -110,11 +110,13 @@ def decide(
     cancelled: CancelReason | None,
     *,
     is_resumable: bool = False,
+    on_throttled: Callable[[timedelta], None] | None = None,
 ) -> JobOutcome | None:
     """Return what becomes of run number `attempt`. `None`: nothing is written, as the worker has lost the job.
 
     `result` is what the handler returned or raised, or `Abandoned`. `cancelled` is the first reason for which the
-    library cancelled it. `is_resumable`: another run would repeat no work of this one.
+    library cancelled it. `is_resumable`: another run would repeat no work of this one. `on_throttled` gets the
+    `retry_after` of a throttled failure.
     """
     if cancelled is CancelReason.LEASE_LOST:
         return None
@@ -136,6 +138,8 @@ def decide(
         failure = Failure.TRANSIENT
     else:
         failure = classify(error, task)
+    if on_throttled is not None and failure.kind == "throttled" and failure.retry_after:
+        on_throttled(failure.retry_after)
     if cancelled is CancelReason.CANCELLED:
         return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe(task, "cancelled", error))
     if isinstance(error, BaseException) and contains_error(error, UnreadableResultError):

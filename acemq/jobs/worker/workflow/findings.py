@@ -1,6 +1,7 @@
 """What the workflow or saga of a run has found out. The settlement needs it after the `Workflow` is gone."""
 
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 from typing import Any
 
 from msgspec.structs import replace
@@ -33,6 +34,11 @@ class WorkflowFindings:
     """The time limit of its saga ends each wait."""
     is_in_new_saga_step = False
     """No other build has been in this step of the saga, so none has caused a fault in it."""
+    retry_after: timedelta | None = None
+    """The longest wait that a throttled failure of the handler or of a step has asked for."""
+
+    def note_throttled(self, retry_after: timedelta) -> None:
+        self.retry_after = max(retry_after, self.retry_after or retry_after)
 
     def amend(self, outcome: JobOutcome | None, result: object) -> JobOutcome | None:
         """Name the steps that have failed. A step that has used up its own retries gets none of the task's."""

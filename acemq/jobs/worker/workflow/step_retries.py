@@ -58,7 +58,9 @@ class StepRetries:
         rules = copy.copy(self._run.task)
         rules.defaults = replace(rules.defaults, retry=policy)
         rules.fatal = (FatalError, *policy.never_for)
-        if isinstance(retry := decide(self._journal.job, error, rules, len(earlier) + 1, None), Retry):
+        on_throttled = self._run.findings.note_throttled
+        retry = decide(self._journal.job, error, rules, len(earlier) + 1, None, on_throttled=on_throttled)
+        if isinstance(retry, Retry):
             now = await self._journal.now()
             overdue = await self._time_overdue(earlier[-1]) if earlier and policy.max_age else timedelta()
             if policy.max_age is None or not earlier or now - earlier[0].failed_at - overdue < policy.max_age:

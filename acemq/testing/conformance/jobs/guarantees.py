@@ -21,6 +21,9 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("signals queue up; progress renews attempts", ("J-249", "J-262"), needs="workflows", refusal=""),
     GuaranteeRow("failed steps are seen and repeated", ("J-264", "J-265", "J-266"), needs="repairs", refusal=""),
     GuaranteeRow("groups take turns, with exact caps", ("J-250", "J-253", "J-256"), needs="groups", refusal=""),
+    GuaranteeRow(
+        "a rate for each group, and costs", ("J-280", "J-281", "J-283", "J-284"), needs="group_rates", refusal=""
+    ),
     GuaranteeRow("exact cap for all workers of a queue", ("J-024", "J-025")),
     GuaranteeRow("jobs with one lock run one at a time, in order", ("J-200", "J-202", "J-203", "J-207")),
     GuaranteeRow("a job waits for its dependencies", ("J-210", "J-212", "J-218", "J-219")),

@@ -17,6 +17,7 @@ from acemq.testing.conformance.jobs.dependencies import DependencyScenarios
 from acemq.testing.conformance.jobs.enqueueing import EnqueueScenarios
 from acemq.testing.conformance.jobs.fencing import FencingScenarios
 from acemq.testing.conformance.jobs.fetching import FetchScenarios
+from acemq.testing.conformance.jobs.group_rates import GroupRateScenarios
 from acemq.testing.conformance.jobs.groups import GroupScenarios
 from acemq.testing.conformance.jobs.interruptions import FailureScenarios
 from acemq.testing.conformance.jobs.locks import JobLockScenarios
@@ -52,6 +53,7 @@ class JobStoreConformance(
     SignalScenarios,
     RepairScenarios,
     GroupScenarios,
+    GroupRateScenarios,
     ReadingScenarios,
     RetentionScenarios,
     RandomScenarios,

@@ -85,6 +85,12 @@ def repeat():
 
 
 @task
+@task_options(group_rate=Rate(10, DAY))
+def translate(text):
+    return text
+
+
+@task
 @task_options(rate=Rate(1, DAY))
 def introduce():
     return [translation.get_language(), current_job().headers.get("tenant")]
@@ -305,6 +311,14 @@ class Eager(AtCommit, TestCase):
         with translation.override("fr"):
             results = [with_options(introduce, headers={"tenant": "a"}).enqueue() for _ in range(2)]
         assert [each.return_value for each in results] == [[settings.LANGUAGE_CODE, "a"]] * 2
+
+    def test_only_a_harness_applies_the_rate_of_a_group(self):
+        of_tenant = with_options(translate, group="a", cost=20, group_rate=Rate(20, DAY))
+        assert [of_tenant.enqueue(text).return_value for text in "xy"] == ["x", "y"]
+        with TaskHarness() as harness:
+            results = [of_tenant.enqueue(text) for text in "xy"]
+            harness.run()
+            assert [translate.get_result(each.id).status for each in results] == ["SUCCESSFUL", "READY"]
 
     def test_a_signal_continues_its_task(self):
         result = release.enqueue("p-1")

@@ -11,7 +11,7 @@ end
 -- Return the id of its first job. It reads further ahead with each command, as the fetch may need many or few.
 function Source:pop(wanted)
   local id = id_in_subqueue(self.head)
-  use_room(self.limits)
+  use_room(self.limits, id)
   self.taken, self.position = self.taken + 1, self.position + 1
   if not self.ahead[self.position] then
     self.ahead, self.position = self.jobs:slice(self.taken, self.taken + min(wanted, 16 * self.taken) - 1), 1
@@ -45,9 +45,14 @@ local limit_of_breaker = lazy(function(task)
 end)
 
 -- A fetch counts no start, so it uses up a copy of the window's room.
-local limit_of_window = lazy(function(window)
-  return { room = window.room, opens_at = window:next_start() or 0 }
-end)
+local rooms = {}
+
+local function room_of(limit)
+  local window, rate = windows[limit.key], limit.rate
+  rooms[limit.key] = rooms[limit.key]
+    or { room = window:room(rate), opens_at = window:next_start(rate) or 0, counts_costs = limit.counts_costs }
+  return rooms[limit.key]
+end
 
 local function sources_of(queue, request, tasks)
   local sources = {}
@@ -61,9 +66,8 @@ local function sources_of(queue, request, tasks)
       source.head = source.jobs:first()
       if source.head then
         source.taken, source.ahead, source.position = 0, NONE, 0
-        source.limits = map(windows_of(queue, request.rates[source.task]), function(window)
-          return limit_of_window[window]
-        end)
+        source.limits = map(limits_of(queue, request.rates[source.task]), room_of)
+        source.group_rate = (request.group_rates or NONE)[source.task]
         append(source.limits, cap)
         append(source.limits, limit_of_breaker[source.task] or nil)
         append(sources, setmetatable(source, Source))

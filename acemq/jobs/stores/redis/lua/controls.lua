@@ -67,7 +67,7 @@ queue_step('limit', function(queue, request)
   end
   local record = Rates:edit(key)
   queue.rate = request.rate
-  record.per, record.held_until = new.per or old.per, request.rate and Window.of(key, new):next_start()
+  record.per, record.held_until = new.per or old.per, request.rate and windows[key]:next_start(new)
   return true
 end)
 

@@ -40,6 +40,7 @@ local function replace_job(id, new)
     Job.pend(job, due_time(new))
     job.eligible_since, job.scheduled_for = job.due_at, job.due_at
     job.revision, job.large_size = job.revision + 1, new.job.large_size
+    job.cost, job.group_rate = new.job.cost, new.job.group_rate
     Calls:put(id, new.call)
     needs_memory = true
     return id

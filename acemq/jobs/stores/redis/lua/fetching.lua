@@ -36,7 +36,7 @@ local function permitted_tasks(request)
   local worker = permit and Workers:get(request.worker)
   if worker and worker.permit == permit.heartbeat_at and permit.heartbeat_at + permit.lease > now then
     for _, limits in ipairs(permit.tasks) do
-      tasks[limits.task] = not request.rates[limits.task] and limits
+      tasks[limits.task] = not (request.rates[limits.task] or (request.group_rates or NONE)[limits.task]) and limits
     end
   end
   return tasks
@@ -80,7 +80,9 @@ function steps.fetch(request)
     ids[position], bytes = job.id, bytes + (job.large_size or 0)
   end
   local contended = Order.resume() or Groups.is_behind
-  return { jobs = show_fetched(ids), next_due = next_due, now = now, contended = contended }
+  local reply = { jobs = show_fetched(ids), next_due = next_due, now = now, contended = contended }
+  reply.next_due, reply.is_partial = Walks.next_due and earlier(next_due, Walks.next_due) or next_due, Walks.is_partial
+  return reply
 end
 
 -- It reads all leases: only a lost response needs it, and an index would cost every fetch.
@@ -119,12 +121,9 @@ local function start_job(start)
     return Job.fenced(start.job, 'running') ~= nil
   end
   local queue = Queues:get(job.queue)
-  local rate_windows = start.runs_handler and windows_of(queue, start.rate) or NONE
-  if queue.paused_since or not have_room(rate_windows) then
+  local is_limited = start.runs_handler and (queue.rate or start.rate or start.group_limit)
+  if queue.paused_since or is_limited and not admit(queue, start) then
     return false
-  end
-  for _, window in ipairs(rate_windows) do
-    window:count_start()
   end
   Job.take(job)
   job.attempt, job.started_at, job.lease_until = job.attempt + 1, now, now + start.lease

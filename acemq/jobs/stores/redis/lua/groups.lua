@@ -129,7 +129,7 @@ function steps.groups(request)
     end
     after, sizes[last] = last, members:count(beginning_with(last .. '\0'))
     for group, size in pairs(sizes) do
-      append(found, size > request.above and { group, size } or nil)
+      append(found, size > request.above and { group, size, hold_of(request.queue, turn_of[group]) or false } or nil)
     end
   end
   return { found, after }

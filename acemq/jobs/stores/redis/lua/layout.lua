@@ -24,6 +24,7 @@ local Queues = Records.of('queue', {
 local Tasks = Records.of('task', { defaults = { in_flight = 0 } })
 local Breakers = Records.of('breaker', { defaults = { generation = 0, probes = 1, failures = 0, ended = 0, good = 0 } })
 local Rates = Records.of('rate', { defaults = { serial = 0 } })
+local GroupRates = Records.of('group-rate', { defaults = { serial = 0, held_until = 0, kept_until = 0 } }) -- {queue} {turn}
 local Locks = Records.of('lock', { is_text = true }) -- the job that has it
 local Rounds = Records.of('round') -- of a queue with groups: where fetches and repairs continue
 local Schedules = Records.of('schedule')
@@ -53,7 +54,8 @@ local Audit = Records.of('audit')
 -- line:{lock}                              {created}{id}               unfinished jobs with this lock
 -- dependants:{id}, unmet:{id}, failed:{id} {id}
 -- followups                                {id}
--- starts:{rate}                            {time}{serial}
+-- starts:{rate}                            {time}{serial}              the serial advances by the cost
+-- holds:{queue}                            {end}{turn}                 groups that are or were held
 -- steps:{id}                               {name}\0{result}            one key, so that it is quick to delete
 -- scopes:{schedule}                        {scope}
 -- queues, breakers, rates, schedules       {name}

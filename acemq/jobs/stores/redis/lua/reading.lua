@@ -42,7 +42,7 @@ end
 
 -- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.jobs.stores.transitions`.
 local function view_of(job)
-  local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.due_at)
+  local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.group, job.due_at)
   if job.blocked then
     return job.blocked
   elseif job.due_at > now then
@@ -207,10 +207,12 @@ local function show_queue(queue)
   local shown, field = copy(queue), queue.paused_since and 'oldest_paused' or 'oldest_due'
   local suspended = index['suspended:' .. queue.name]:count({ first = stamp[now + 1], before = LAST_BYTE })
   shown.suspended = math.min(suspended, queue.pending) -- Versions up to 0.3 have left entries behind.
+  shown.held_groups = count_held_groups(queue.name)
   for _, subqueue in ipairs(subqueues_of(queue.name)) do
     local first = subqueue.jobs:first()
     if first and time_of(first) <= now then
-      local runnable_at = runnable_from(queue.name, subqueue.task, time_of(first))
+      local group = queue.has_groups and (Jobs:get(id_in_subqueue(first)) or NONE).group
+      local runnable_at = runnable_from(queue.name, subqueue.task, group, time_of(first))
       if runnable_at > now or state_of_breaker(Breakers:get(subqueue.task)) == 'open' then
         shown.oldest_held = earlier(shown.oldest_held, time_of(first))
       else

@@ -56,6 +56,15 @@ local function purge_starts(most)
   return count
 end
 
+local function purge_idle_groups(most)
+  local idle = GroupRates:by_time():pop_until(now, most)
+  for _, id in ipairs(map(idle, after_time)) do
+    GroupRates:delete_dated(id)
+    index['starts:group:' .. id]:delete()
+  end
+  return #idle
+end
+
 local function forget_empty_indexes()
   for _, group in ipairs(index.groups:all()) do
     local name = ':group:' .. group
@@ -85,7 +94,8 @@ function steps.purge_expired(request)
       + purge_dated(Occurrences, retention.occurrences, most)
       + purge_dated(Scopes, request.scopes, most)
       + purge_dated(Workers, request.workers, most)
-      + purge_starts(most),
+      + purge_starts(most)
+      + purge_idle_groups(most),
   }
   if max(purged.done, purged.dead) < most then
     forget_empty_indexes()

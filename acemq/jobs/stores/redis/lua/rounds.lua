@@ -37,7 +37,7 @@ function Line:is_ready()
       outdated_left, Groups.is_behind = outdated_left - 1, true
     end
   end
-  return self.head
+  return self.head and (not self.group_id or group_has_room(self.group_id, self.source.group_rate, id_in_subqueue(self.head)))
 end
 
 local Round = {}
@@ -64,6 +64,7 @@ function Round.of(queue, sources)
   end
   local round = { queue = queue, sources = sources, after = oldest.after or '', seen = {}, again = {}, position = 0 }
   round.turns, round.number = index['turns:' .. queue.name], Rounds:get(queue.name).fetches
+  round.walk = Walk.of(queue, sources)
   return setmetatable(round, Round)
 end
 
@@ -83,9 +84,53 @@ function Round:find_turn()
   return first
 end
 
+-- Return the lines of the sources whose `next_turn` is this one, without those for which the group is held.
+function Round:lines_of(turn)
+  local lines, cap = {}, self.queue.group_cap and turn ~= UNGROUPED and caps_of[self.queue][turn] or NO_CAP
+  self.seen[turn] = true
+  for _, source in ipairs(self.sources) do
+    if source.next_turn == turn then
+      source.next_turn = nil
+      local group_id = source.group_rate and turn ~= UNGROUPED and self.queue.name .. ' ' .. turn
+      if not (group_id and self.walk:is_held(turn)) then
+        append(lines, setmetatable({
+          source = source, turn = turn, cap = cap, turns = self.turns, group_id = group_id,
+          beginning = source.beginning .. turn, ahead = { source.next_entry }, position = 1, head = false,
+        }, Line))
+      end
+    end
+  end
+  return lines
+end
+
+function Round:next_busy_group()
+  local turn = self.walk:next_busy()
+  self.has_seen_all = not turn
+  if not turn or self.seen[turn] then
+    return turn and NONE
+  end
+  for _, source in ipairs(self.sources) do
+    local beginning = source.beginning .. turn
+    source.next_entry = self.turns:after(beginning, 1, beginning .. LAST_BYTE)[1]
+    source.next_turn = source.next_entry and turn
+  end
+  return self:lines_of(turn)
+end
+
+function Round:move_cursors(after)
+  for _, source in ipairs(self.sources) do
+    if have_room(source.limits) then
+      source.state.after, source.state.moved = after, self.number
+    end
+  end
+end
+
 -- Return the lines of the next group, until each group has had a turn. It passes at most one capped group for each
 -- running job.
 function Round:next_group()
+  if self.walk and self.walk.is_stopped then
+    return self:next_busy_group()
+  end
   local turn = self:find_turn()
   if not turn and self.after ~= '' then
     self.after = ''
@@ -98,16 +143,10 @@ function Round:next_group()
     self.has_seen_all = true
     return nil
   end
-  local lines, cap = {}, self.queue.group_cap and turn ~= UNGROUPED and caps_of[self.queue][turn] or NO_CAP
-  self.after, self.seen[turn] = turn .. LAST_BYTE, true
-  for _, source in ipairs(self.sources) do
-    if source.next_turn == turn then
-      source.next_turn = nil
-      append(lines, setmetatable({
-        source = source, turn = turn, cap = cap, turns = self.turns,
-        beginning = source.beginning .. turn, ahead = { source.next_entry }, position = 1, head = false,
-      }, Line))
-    end
+  local lines = self:lines_of(turn)
+  self.after = turn .. LAST_BYTE
+  if self.walk and not lines[1] and self.walk:pass() then
+    self:move_cursors(self.after)
   end
   return lines
 end
@@ -125,18 +164,24 @@ function Round:is_ready()
 end
 
 function Round:pop()
-  local line, entry, after = self.line, self.line.head, self.line.turn .. LAST_BYTE
-  for _, source in ipairs(self.sources) do
-    if have_room(source.limits) then
-      source.state.after, source.state.moved = after, self.number
-    end
+  local line, entry, walk = self.line, self.line.head, self.walk
+  local id = id_in_subqueue(entry)
+  if not (walk and walk.is_stopped) then
+    self:move_cursors(line.turn .. LAST_BYTE)
   end
-  use_room(line.source.limits)
+  if walk then
+    append(walk.served, line.turn)
+    walk.has_found = walk.has_found or not walk.is_stopped
+  end
+  if line.group_id then
+    taken_costs[line.group_id] = (taken_costs[line.group_id] or 0) + cost_of(id)
+  end
+  use_room(line.source.limits, id)
   line.cap.room, line.head = line.cap.room - 1, nil
   append(line.source.chosen, entry)
   append(line.source.chosen_from, line.beginning)
   append(self.again, self.lines)
-  return id_in_subqueue(entry)
+  return id
 end
 
 -- Set the `head` of each source for `next_due`. Jobs that only the cap of their group holds back do not count.
@@ -151,6 +196,9 @@ function Round:close()
     if source.due <= #source.chosen or not has_more and have_room(source.limits) then
       source.head = source.jobs:after(stamp[now + 1], 1)[1]
     end
+  end
+  if self.walk then
+    self.walk:close(self.has_seen_all)
   end
   return is_valid
 end
