@@ -31,7 +31,7 @@ def show_overview(access: SourcesAccess) -> None:
     steps = [(_with_options(entry, access), access.command_line(entry.next_step)) for entry in found.entries]
     notes = [*found.notes, *access.notes]
     items = [{"level": entry.level, **to_json(entry), "next_step": step} for entry, step in steps]
-    output.json_items("overview", items, sources=found.sources, notes=notes)
+    output.json_items("overview", items, sources=found.sources, notes=notes, holds=found.holds)
     if not steps:
         output.line("Nothing found, but not all is known." if notes else "Nothing needs attention.")
     elif output.wraps:  # a table would break the commands, which could then not be pasted
@@ -43,7 +43,7 @@ def show_overview(access: SourcesAccess) -> None:
         output.table(("LEVEL", "WHAT", "DETAIL", "NEXT STEP"), rows)
     output.line()
     output.line(f"Sources: {', '.join(f'{each.name} ({each.state})' for each in found.sources)}.")
-    for note in notes:
+    for note in (*found.holds, *notes):
         output.line(note)
     if steps:
         raise typer.Exit(ExitCode.ATTENTION)

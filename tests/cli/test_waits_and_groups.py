@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import DbJobStore
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs, Rate
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import Sources
@@ -85,6 +85,19 @@ async def test_a_signal_is_checked_and_audited_and_counts_once(jobs):
     assert audit == [("amy", "signal", "approval"), ("bob", "signal", "aproval")]
     late = await run(*good)
     assert (late.code, "has succeeded already" in late.err) == (1, True)
+
+
+async def test_held_groups_are_shown_with_the_end_of_their_hold_and_need_no_attention(jobs):
+    task = jobs.task("t", group_rate=Rate(10, per=3_600))(lambda: None)
+    await jobs.enqueue_many([task.options(group="acme", cost=10).call()] * 2)
+    await jobs.run("default", until_idle=True)
+    (group,) = json.loads((await run("groups", "default", "--json")).out)["items"]
+    assert group["held_until"] is not None
+    assert "HELD UNTIL acme 1 0 20" in await said("groups", "default")
+    assert "1 held group" in await said("queues")
+    found = await job_findings(jobs, schedule_findings)
+    assert (found.entries, found.notes) == ((), ())
+    assert "holds 1 group, such as acme for " in found.holds[0]
 
 
 @pytest.mark.full

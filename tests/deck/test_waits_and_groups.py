@@ -5,7 +5,7 @@ from pydantic import BaseModel
 
 from acemq import MemoryJobStore
 from acemq.deck import Deck
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs, Rate
 from tests.deck.shop import Visitor, by_header
 
 MARKUP = "<i>a&b</i>"
@@ -83,6 +83,19 @@ async def test_a_queue_shows_its_largest_groups_and_takes_their_cap(jobs):
     assert "Group cap3" in (await amy.press(form, "Set the group cap", cap="3")).text
     await amy.press(await amy.press(page, "Cap each group"), "Set the group cap", cap="")
     assert [each.group_cap for each in await jobs.queues.all()] == [None]
+
+
+async def test_a_held_group_is_shown_with_the_end_of_its_hold_and_needs_no_operator(jobs):
+    task, amy = jobs.task("t", group_rate=Rate(10, per=3_600))(lambda: None), visitor(jobs)
+    await jobs.enqueue_many([task.options(group=MARKUP, cost=10).call()] * 2)
+    await jobs.run("default", until_idle=True)
+    (group,) = await jobs.queues.groups("default")
+    page, overview = await amy.open("queues/jobs/default"), await amy.open("")
+    assert ("Held groups1" in page.text, "Held until" in page.text) == (True, True)
+    assert f"{group.held_until:%H:%M}" in page.html
+    assert "Nothing needs an operator" in overview.text
+    assert f"holds 1 group, such as {MARKUP} for" in overview.text
+    assert "<i>" not in overview.html
 
 
 async def test_an_operator_enqueues_into_a_group(jobs):

@@ -51,6 +51,7 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
         (queue.group_cap, f"group cap {queue.group_cap}"),
         (queue.rate, f"rate limit {queue.rate}"),
         (queue.oldest_held, f"jobs are held for {format_value(lag.held)}"),
+        (queue.held_groups, counted(queue.held_groups, "held group")),
         (queue.locked, f"{queue.locked:,} locked"),
         (queue.waiting, f"{queue.waiting:,} waiting"),
         (queue.suspended, f"{queue.suspended:,} suspended"),
@@ -65,7 +66,7 @@ def list_groups(
     queue: QueueName,
     limit: Annotated[int, typer.Option(description="Number of groups.", ge=1, le=200)] = 10,
 ) -> None:
-    """List the groups of a queue that have the most unfinished jobs."""
+    """List the groups of a queue that have the most unfinished jobs, and until when they wait for their rate."""
 
     async def read(jobs: Jobs) -> tuple[int | None, list[GroupView]]:
         return (await ops.find_queue(jobs, queue)).group_cap, await jobs.queues.groups(queue, limit)
@@ -75,7 +76,9 @@ def list_groups(
     output.json_items("jobs.groups", groups, group_cap=cap)
     if groups:
         numbers = ("PENDING", "RUNNING")
-        output.table(("GROUP", *numbers), [(each.name, each.pending, each.running) for each in groups], right=numbers)
+        heads = ("GROUP", *numbers, *(["HELD UNTIL"] if any(each.held_until for each in groups) else []))
+        rows = [(each.name, each.pending, each.running, each.held_until)[: len(heads)] for each in groups]
+        output.table(heads, rows, right=numbers)
     else:
         output.line("No unfinished job of this queue has a group.")
     output.line("There is no group cap." if cap is None else f"Each group runs at most {counted(cap, 'job')} at once.")

@@ -69,3 +69,5 @@ class Findings(msgspec.Struct, frozen=True):
     entries: tuple[Entry, ...] = ()
     notes: tuple[str, ...] = ()
     """Notes on the checks that were left out."""
+    holds: tuple[str, ...] = ()
+    """Sentences on the groups that wait for their rate. They need no operator."""

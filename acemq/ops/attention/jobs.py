@@ -8,12 +8,14 @@ from itertools import starmap
 
 from msgspec.structs import replace
 
+from acemq._util.durations import duration_text
 from acemq._util.inspection import implements
 from acemq.jobs import Jobs, Place
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.stores import JobStore, LiveWorkerReader
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.breaker_aliases import follower_of
 from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
 from acemq.jobs.values.lag import LATE_AFTER, lag_of
@@ -35,6 +37,8 @@ _NO_FAULTS = (DeadReason.CANCELLED, DeadReason.COMPENSATED, DeadReason.UNRESOLVE
 MAX_SAGA_ENTRIES = 10
 MAX_CHECKED_JOBS = 50
 """Most dead jobs that one search for half-done sagas reads."""
+MAX_JOBS_READ_FOR_GROUPS = 10_000
+MAX_NAMED_GROUPS = 3
 
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
@@ -55,7 +59,10 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
     async def queues() -> Findings:
         found = await store.queues()
         workers = await live_workers(store, now)
-        return Findings(tuple(entry for queue in found for entry in queue_entries(queue, workers, now)))
+        holds = [await _describe_holds(jobs, queue, now) for queue in found if queue.held_groups]
+        return Findings(
+            tuple(entry for queue in found for entry in queue_entries(queue, workers, now)), holds=tuple(holds)
+        )
 
     dead = asyncio.create_task(_dead_jobs(store, now, listed))
     breakers = asyncio.create_task(_breakers(store, listed))
@@ -75,7 +82,8 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
     for reason in dict.fromkeys(unread.values()):
         detail = f"the job store's {', '.join(name for name in unread if unread[name] == reason)} were not read"
         entries.append(Entry("job store", "unknown", "", f"{detail}: {quoted(reason)}", NextStep("jobs check")))
-    return Findings(tuple(entries), tuple(note for part in parts for note in part.notes))
+    notes = tuple(note for part in parts for note in part.notes)
+    return Findings(tuple(entries), notes, tuple(hold for part in parts for hold in part.holds))
 
 
 async def schedule_entries(jobs: Jobs, record: ScheduleRecord) -> list[Entry]:
@@ -171,6 +179,18 @@ def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: dateti
     elif lag > LATE_AFTER:
         detail = f"job queue {name} has {pending}, and {taken:,} running"
         yield Entry("job store", "late", name, detail, NextStep("jobs ls", options={"--queue": name}), lag)
+
+
+async def _describe_holds(jobs: Jobs, queue: QueueView, now: datetime) -> str:
+    """The names cost a read of all jobs of the queue, so those of a long one are left to the command."""
+    is_small = queue.is_exact and queue.pending <= MAX_JOBS_READ_FOR_GROUPS
+    groups = await jobs.queues.groups(queue.name, PAGE_LIMIT) if is_small else []
+    named = [f"{quoted(each.name)} for {duration_text(each.held_until - now)}" for each in groups if each.held_until]
+    largest = f", such as {', '.join(named[:MAX_NAMED_GROUPS])}" if named else ""
+    return (
+        f"The group rate of job queue {queue.name} holds {counted(queue.held_groups, 'group')}{largest}; "
+        f"`acemq jobs groups {queue.name}` lists the largest."
+    )
 
 
 async def _breakers(store: JobStore, listed: set[tuple[str, str | None]]) -> Findings:

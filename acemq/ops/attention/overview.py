@@ -41,6 +41,8 @@ class Overview(msgspec.Struct, frozen=True):
     """Notes on the checks that were left out."""
     broker: BrokerSurvey | None = None
     """The broker's queues and processes, if it has answered."""
+    holds: tuple[str, ...] = ()
+    """Sentences on the groups that wait for their rate. They need no operator."""
 
 
 async def read_overview(
@@ -81,7 +83,8 @@ async def read_overview(
         entries += list(unhealthy_entries(survey.processes.answers, entries))
     entries.sort(key=lambda entry: get_args(What.__value__).index(entry.what))
     notes = tuple(note for each in found for note in each.notes)
-    return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey)
+    holds = tuple(hold for each in found for hold in each.holds)
+    return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey, holds)
 
 
 async def _read_further_jobs(sources: Sources, within: timedelta) -> list[Findings]:
@@ -95,7 +98,8 @@ async def _read_further_jobs(sources: Sources, within: timedelta) -> list[Findin
         entries = (
             replace(each, subject=store, detail=f"In {store}: {each.detail}", next_step=step) for each in found.entries
         )
-        return Findings(tuple(entries), tuple(f"In {store}: {note}" for note in found.notes))
+        notes, holds = (tuple(f"In {store}: {text}" for text in texts) for texts in (found.notes, found.holds))
+        return Findings(tuple(entries), notes, holds)
 
     return await asyncio.gather(*(read(number, *each) for number, each in enumerate(sources.further_jobs, 2)))
 

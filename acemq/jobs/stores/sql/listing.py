@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import check_page, storable
 from acemq.jobs.stores.saga_reasons import MARKS, stored_filter
