@@ -643,4 +643,5 @@ RULES = {
     14: waits.waits_end_once_and_on_time,
     15: groups.groups_take_turns,
     16: hooks.each_death_gets_one_hook,
+    17: groups.groups_keep_their_rates,
 }

@@ -51,6 +51,7 @@ def draw(seed):
     scenario = _with_broken_chain(scenario, random)
     scenario = replace(scenario, events=(*scenario.events, *_aimed_events(scenario, random)))
     scenario = _with_hooks(_with_waits(_with_groups(scenario, random), random), random)
+    scenario = _with_group_rates(scenario, random)
     return replace(scenario, events=tuple(sorted(scenario.events, key=lambda event: event.at)))
 
 
@@ -91,6 +92,22 @@ def _with_groups(scenario, random):
         if random.random() < 0.5
     ]
     return replace(scenario, jobs=jobs, concurrency=random.choice((1, 1, 3)), events=(*scenario.events, *caps))
+
+
+def _with_group_rates(scenario, random):
+    """Give a rate to the tasks of a scenario with groups, and costs to their jobs. Some of these are throttled."""
+    if not any(job.group for job in scenario.jobs) or random.random() < 0.6:
+        return scenario
+    scheduled = {each.task for each in scenario.schedules}
+    rated = {task.name for task in scenario.tasks if task.name not in scheduled and random.random() < 0.8}
+
+    def with_cost(job):
+        trouble = job.trouble or random.choice((None, None, "throttle"))
+        return replace(job, group=job.group or "a", cost=random.choice((1, 1, 2, 3, 6)), trouble=trouble)
+
+    tasks = tuple(replace(task, has_group_rate=task.name in rated) for task in scenario.tasks)
+    jobs = tuple(with_cost(job) if job.task in rated else job for job in scenario.jobs)
+    return replace(scenario, tasks=tasks, jobs=jobs)
 
 
 def _with_waits(scenario, random):

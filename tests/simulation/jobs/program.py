@@ -5,7 +5,7 @@ from contextlib import suppress
 from datetime import timedelta
 
 from acemq import Ack, FatalError, RetryPolicy, StoreUnavailableError, ThrottledError
-from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, JobSnooze, Misfire, Overlap, Scope, Until
+from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, JobSnooze, Misfire, Overlap, Rate, Scope, Until
 from acemq.jobs.tasks.context import run_of
 from acemq.jobs.worker.workflow.branches import Suspended
 from tests.simulation.jobs import scenario as times
@@ -17,6 +17,7 @@ from tests.simulation.jobs.world import label_of, seconds_of
 
 DAY = timedelta(days=1)
 TIMEOUT = timedelta(seconds=times.TIMEOUT_SECONDS)
+GROUP_RATE = Rate(times.GROUP_RATE, per=times.GROUP_PERIOD_SECONDS)
 DEDUPE_UNTIL = {
     "started": Until.STARTED,
     "debounce": Until.STARTED,
@@ -41,6 +42,7 @@ class Program:
                 retry=RetryPolicy.fixed(task.attempts, timedelta(seconds=task.retry_seconds)),
                 timeout=TIMEOUT if task.has_timeout and not task.is_timeout_of_call else None,
                 keep_result=DAY,
+                group_rate=GROUP_RATE if task.has_group_rate else None,
             )
         is_renamed = task.is_renamed and self._is_new
         # A task with keys is renamed as the guide says: the old build has the new name as an alias.
@@ -55,6 +57,7 @@ class Program:
             retry_after_crash=task.retry_after_crash,
             idempotency=JobIdempotency(key=lambda key: key, retention=DAY) if task.is_idempotent else None,
             keep_result=DAY if task.keeps_result else None,
+            group_rate=GROUP_RATE if task.has_group_rate else None,
             on_death=self._hook if task.has_hook else None,
         )(self._handle)
 
@@ -104,6 +107,7 @@ class Program:
             delay=timedelta(seconds=job.delay) if job.delay else None,
             priority=job.priority,
             group=job.group,
+            cost=job.cost,
             dedupe=dedupe and Dedupe(job.key, DEDUPE_UNTIL[dedupe], replace=dedupe == "debounce"),
             after=after,
             after_end=job.after_end and bool(after),

@@ -73,6 +73,7 @@ TOLERANCE_SECONDS = 4
 WINDOW_SECONDS = 12
 WAIT_SECONDS = 5
 """Length of a sleep, and timeout of a wait."""
+GROUP_RATE, GROUP_PERIOD_SECONDS = 4, 3
 YEAR_SECONDS = 365 * 86_400
 
 
@@ -111,6 +112,7 @@ class Task(Brief):
     undo_has_attempts: bool = False
     """Each undo function has `attempts=` of its own, instead of the saga's `retry=`."""
     has_hook: bool = False
+    has_group_rate: bool = False
 
     @property
     def named_waits(self):
@@ -134,6 +136,7 @@ class Job(Brief):
     delay: float = 0
     priority: int = 0
     group: str | None = None
+    cost: int = 1
     lock: str | None = None
     after: tuple[str, ...] = ()
     after_end: bool = False

@@ -13,6 +13,7 @@ from acemq import MemoryJobStore
 from acemq.jobs import CancelReason, Overlap, Worker
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.values import Bury, JobClaim, Retry, Snooze, Succeed
+from acemq.jobs.values.costs import COST_HEADER
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.sagas import run as saga_run
 from acemq.jobs.worker.settling import death_hooks
@@ -160,6 +161,18 @@ def ignore_group_caps(patch):
     answer(patch, "cap_groups", True)
 
 
+def ignore_costs(patch):
+    change_each(patch, "insert", lambda job: structs.replace(job, headers={**job.headers, COST_HEADER: "1"}))
+
+
+def ignore_holds(patch):
+    answer(patch, "hold_group", None)
+
+
+def has_group_rate(scenario):
+    return any(task.has_group_rate for task in scenario.tasks)
+
+
 def take_timeouts_for_failures(patch):
     patch.setattr(saga_run, "leaves_doubt", lambda error, is_fatal: False)
 
@@ -210,6 +223,8 @@ FAULTS = [
     (11, ignore_the_causes_of_errors, lambda scenario: has_trouble(scenario, "fail")),
     (16, look_back_only_a_second, has_hook),
     (16, give_each_hook_a_new_id, has_hook),
+    (17, ignore_costs, has_group_rate),
+    (17, ignore_holds, has_group_rate),
 ]
 """The rule that must find it, a fault, and the scenarios that can show it. The others are left out to save time."""
 

@@ -57,7 +57,7 @@ def due_jobs_start_in_order(scenario, history):
     for start, _ in spans:
         source, task = scenario.source_of(start.label), scenario.task_of(start.label)
         since = _free_since(scenario, history, start)
-        if task.is_renamed or since is None or _is_disturbed(history, start.at):
+        if task.is_renamed or task.has_group_rate or since is None or _is_disturbed(history, start.at):
             continue
         for other, _ in spans:
             rival = scenario.source_of(other.label)
