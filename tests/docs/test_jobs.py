@@ -235,6 +235,15 @@ async def test_a_small_tenant_does_not_wait_for_a_large_one(snippet, clients):
     assert clients.calls.index(("load", "small.csv")) < 2
 
 
+async def test_each_tenant_has_the_rate_of_its_plan(snippet, clients):
+    tenants = snippet("jobs/tenants.py")
+    async with JobsHarness(tenants.jobs) as h:
+        for tenant in ("basic", "premium") * 3:
+            await tenants.start_indexing(tenant, tenant, 50_000, tenant == "premium")
+        await h.advance(59)
+    assert (clients.calls.count(("load", "basic")), clients.calls.count(("load", "premium"))) == (1, 3)
+
+
 @pytest.mark.full
 async def test_a_child_process_renders_the_invoice(snippet):
     rendering = snippet("jobs/rendering.py")
