@@ -18,7 +18,7 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.sql import followups
 from acemq.jobs.stores.sql.fetch_limits import FetchLimits, Subqueue, is_taken
-from acemq.jobs.stores.sql.groups import TURNS, UNGROUPED, select_in
+from acemq.jobs.stores.sql.groups import SUBQUEUE_KEY, TURNS, UNGROUPED, select_in
 from acemq.jobs.stores.sql.held_groups import HeldGroups
 from acemq.jobs.stores.sql.rates import queue_limit
 from acemq.jobs.stores.sql.rows import (
@@ -35,7 +35,7 @@ from acemq.jobs.stores.sql.rows import (
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
-from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, oldest_first, round_robin
+from acemq.jobs.stores.sql.turns import Lane, Turns, in_turns, oldest_first, round_robin
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest
 
 SUBQUEUES_PER_STATEMENT = 100
@@ -90,7 +90,7 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], t
         next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
         used_up=frozenset(limits.used_up),
         contended=limits.contended,
-        is_partial=any(each.only is not None for each in limits.held_groups.values()),
+        is_partial=any(each.is_paused for each in limits.held_groups.values()),
         now=to_time(tx.now),
     )
 
@@ -149,7 +149,7 @@ def _list_in_turns(
         last = UNGROUPED if heads[0]["subqueue"].group_cap == 0 else TURNS
         held = limits.held_groups.get(heads[0]["queue"])
         for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow, limits.capped(heads[0]), held):
-            if held is None or held.only is None:
+            if held is None or not held.is_paused:
                 turns.move_past(row["turn"], *lanes(heads))
             yield row
 

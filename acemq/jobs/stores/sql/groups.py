@@ -19,6 +19,7 @@ from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
 from acemq.jobs.values import GROUP_HEADER, GroupView
 
+SUBQUEUE_KEY = ("queue", "task", "node", "rank_key")
 UNGROUPED = 0
 TURNS = 2**62
 """Turns are below this number."""

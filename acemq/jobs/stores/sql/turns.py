@@ -26,19 +26,18 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from heapq import merge
-from itertools import chain, count, groupby
+from itertools import chain, count, groupby, takewhile
 from operator import itemgetter
 
 import sqlalchemy as sa
 
 from acemq.core.clock import Clock
-from acemq.jobs.stores.sql.groups import ALL_JOBS, TURNS, UNGROUPED, admit, select_in
+from acemq.jobs.stores.sql.groups import ALL_JOBS, SUBQUEUE_KEY, TURNS, UNGROUPED, admit, select_in
 from acemq.jobs.stores.sql.held_groups import HeldGroups, WalkPause
 from acemq.jobs.stores.sql.rows import Row, Values
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction
 
-SUBQUEUE_KEY = ("queue", "task", "node", "rank_key")
 MIN_SWEEP_PAUSE_SECONDS = 1.0
 _PAUSE_PER_SWEEP = 100
 """A sweep reads all due jobs of a sub-queue. With this factor, sweeps take 1% of the time."""
@@ -120,22 +119,18 @@ def in_turns(
 
     def firsts_in(head: Row) -> Iterator[Row]:
         for low, high in ((cursor + 1, last), (UNGROUPED, min(cursor, last))):
+            if held is not None and head["subqueue"].group_rate is not None:
+                yield from takewhile(lambda _: may_take(head), held.walk(head, low, high) if may_take(head) else ())
+                continue
             skipped: Sequence[int] = ()
-            while low <= high and may_take(head):
-                rows = read(head, low, high, 1, skipped)
-                if held is not None:
-                    held.passed += bisect_left(skipped, rows[0]["turn"] if rows else high)
-                if not rows:
-                    break
+            while low <= high and may_take(head) and (rows := read(head, low, high, 1, skipped)):
                 yield rows[0]
                 low = rows[0]["turn"] + 1
                 at = bisect_left(capped, low)  # a long list takes time, so it is sent only after a capped group
                 skipped = capped[at : at + ROWS_PER_STATEMENT] if low - 1 in capped[at - 1 : at] else ()
-                if held is not None and head["subqueue"].group_rate is not None:
-                    skipped = held.held_after(low - 1) or skipped
 
-    if held is not None and held.only is not None:
-        firsts = (row for turn in held.only for head in heads if turn <= last for row in read(head, turn, turn, 1))
+    if held is not None and held.is_paused:
+        firsts = held.of_busy_groups(heads, lambda head, turn: read(head, turn, turn, 1) if may_take(head) else ())
     else:
         firsts = merge(*map(firsts_in, heads), key=lambda row: _distance(cursor, row["turn"]))
     return round_robin(
