@@ -23,6 +23,7 @@ TITLES = {
     "jobs": "Jobs",
     "drivers": "Jobs on each driver",
     "groups": "Groups of jobs",
+    "group_rates": "Rates of groups",
     "steps": "Steps",
     "waiting": "Jobs that wait",
     "children": "Workflows with many children",
