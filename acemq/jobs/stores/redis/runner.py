@@ -37,7 +37,7 @@ _SHARED_FILES = (
 )
 """A file can use what those before it define."""
 _PARTS = (
-    ("walks", "rounds", "choosing", "fetching"),
+    ("limits", "walks", "rounds", "choosing", "fetching"),
     ("reading", "signals", "controls", "recovery", "schedules", "retention"),
 )
 """Each has a scope of its own, as Lua allows 200 local names. A call skips the parts after the one with its step."""

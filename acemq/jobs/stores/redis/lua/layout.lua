@@ -24,12 +24,13 @@ local Queues = Records.of('queue', {
 local Tasks = Records.of('task', { defaults = { in_flight = 0 } })
 local Breakers = Records.of('breaker', { defaults = { generation = 0, probes = 1, failures = 0, ended = 0, good = 0 } })
 local Rates = Records.of('rate', { defaults = { serial = 0 } })
-local GroupRates = Records.of('group-rate', { defaults = { serial = 0, held_until = 0, kept_until = 0 } }) -- {queue} {turn}
 local Locks = Records.of('lock', { is_text = true }) -- the job that has it
 local Rounds = Records.of('round') -- of a queue with groups: where fetches and repairs continue
 local Schedules = Records.of('schedule')
 local Workers = Records.of('worker')
 
+-- {queue} {turn}
+local GroupRates = Records.of('group-rate', { defaults = { serial = 0, held_until = 0, kept_until = 0 } })
 local DedupeKeys = Records.of('dedupe') -- {task}:{key}
 local Claims = Records.of('claim') -- {task}:{key}
 local Scopes = Records.of('scope') -- {schedule}:{scope}

@@ -1,95 +1,90 @@
 -- Rate limits. A window has the starts of one limit within its last period.
 
-local MAX_OLD_STARTS_PER_STEP = 1000
-local ENDED_HOLD_KEPT, LONGEST_PERIOD = 60 * MINUTE, 366 * 24 * 60 * MINUTE -- as in `acemq.jobs.values`
+-- By the key of a limit, and by `{queue} {turn}`. The block keeps their other names out of the 200 that Lua allows.
+local windows, group_windows
+do
+  local MAX_OLD_STARTS_PER_STEP = 1000
+  local LONGEST_PERIOD = 366 * 24 * 60 * MINUTE -- as in `acemq.jobs.values.limits`
 
-local Window = {}
-Window.__index = Window
+  local Window = {}
+  Window.__index = Window
 
-local function serial_of(entry)
-  return tonumber(after_time(entry))
-end
+  local function serial_of(entry)
+    return tonumber(after_time(entry))
+  end
 
--- `stored`: the serial that the starts had reached before this step, whose own starts no read sees.
-local function new_window(records, id, name)
-  local stored = (records:get(id) or NONE).serial or 0
-  local window = { records = records, id = id, starts = index['starts:' .. name], stored = stored, added = 0 }
-  window.recent = lazy(function(per)
-    local since = stamp[now - per + 1]
-    local first, count = window.starts:after(since, 1)[1], window.starts:count({ first = since })
-    -- Versions up to 0.8 have not kept the serials of one instant in order, so the count may be the larger number.
-    return { first = first, count = count, cost = first and max(count, stored - serial_of(first) + 1) or 0 }
+  -- `stored`: the serial that the starts had reached before this step, whose own starts no read sees.
+  local function new_window(records, id, name)
+    local stored = (records:get(id) or NONE).serial or 0
+    local window = { records = records, id = id, starts = index['starts:' .. name], stored = stored, added = 0 }
+    window.recent = lazy(function(per)
+      local since = stamp[now - per + 1]
+      local first, count = window.starts:after(since, 1)[1], window.starts:count({ first = since })
+      -- Versions up to 0.8 have not kept the serials of one instant in order, so the count may be the larger number.
+      return { first = first, count = count, cost = first and max(count, stored - serial_of(first) + 1) or 0 }
+    end)
+    return setmetatable(window, Window)
+  end
+
+  windows = lazy(function(key)
+    return new_window(Rates, key, key)
   end)
-  return setmetatable(window, Window)
-end
 
-local windows = lazy(function(key)
-  return new_window(Rates, key, key)
-end)
+  group_windows = lazy(function(id)
+    return new_window(GroupRates, id, 'group:' .. id)
+  end)
 
--- By `{queue} {turn}`.
-local group_windows = lazy(function(id)
-  return new_window(GroupRates, id, 'group:' .. id)
-end)
-
--- Return the end of the hold after a start that has exceeded the rate. A higher rate ends it.
-function Window:excess_until(rate)
-  local excess = (self.records:get(self.id) or NONE).excess
-  return excess and excess.ends > now and excess.starts >= rate.starts and excess.ends
-end
-
--- Return how much of the rate is left.
-function Window:room(rate)
-  return self:excess_until(rate) and 0 or rate.starts - self.recent[rate.per].cost - self.added
-end
-
--- Return the time of the oldest start that has to leave the window, before a used-up rate has room again.
-function Window:blocking_start(rate)
-  local recent, serial = self.recent[rate.per], self.stored + self.added - rate.starts + 1
-  if serial > self.stored then
-    return now
-  elseif recent.cost == recent.count then
-    local back = rate.starts - self.added
-    return time_of(self.starts:slice(-back, -back)[1])
+  -- Return the end of the hold after a start that has exceeded the rate. A higher rate ends it.
+  function Window:excess_until(rate)
+    local excess = (self.records:get(self.id) or NONE).excess
+    return excess and excess.ends > now and excess.starts >= rate.starts and excess.ends
   end
-  local found, low, high = recent.first, 1 - recent.count, -1
-  while low <= high and serial > serial_of(found) do
-    local middle = math.floor((low + high) / 2)
-    local entry = self.starts:slice(middle, middle)[1]
-    if serial_of(entry) <= serial then
-      found, low = entry, middle + 1
-    else
-      high = middle - 1
+
+  -- Return how much of the rate is left.
+  function Window:room(rate)
+    return self:excess_until(rate) and 0 or rate.starts - self.recent[rate.per].cost - self.added
+  end
+
+  -- Return the time of the oldest start that has to leave the window, before a used-up rate has room again.
+  function Window:blocking_start(rate)
+    local recent, serial = self.recent[rate.per], self.stored + self.added - rate.starts + 1
+    if serial > self.stored then
+      return now
+    elseif recent.cost == recent.count then
+      local back = rate.starts - self.added
+      return time_of(self.starts:slice(-back, -back)[1])
     end
+    local found, low, high = recent.first, 1 - recent.count, -1
+    while low <= high and serial > serial_of(found) do
+      local middle = math.floor((low + high) / 2)
+      local entry = self.starts:slice(middle, middle)[1]
+      if serial_of(entry) <= serial then
+        found, low = entry, middle + 1
+      else
+        high = middle - 1
+      end
+    end
+    return time_of(found)
   end
-  return time_of(found)
-end
 
--- Return when a rate that is used up allows a start again.
-function Window:next_start(rate)
-  return self:room(rate) <= 0 and (self:excess_until(rate) or self:blocking_start(rate) + rate.per) or nil
-end
-
-function Window:count_start(rate, cost)
-  local excess, record = cost - self:room(rate), self.records:edit(self.id)
-  if self.added == 0 then
-    self.starts:pop_until(now - rate.per, MAX_OLD_STARTS_PER_STEP)
+  -- Return when a rate that is used up allows a start again.
+  function Window:next_start(rate)
+    return self:room(rate) <= 0 and (self:excess_until(rate) or self:blocking_start(rate) + rate.per) or nil
   end
-  self.starts:add(stamp[now] .. stamp[record.serial + 1])
-  record.serial, record.per, record.excess, self.added = record.serial + cost, rate.per, nil, self.added + cost
-  if excess > 0 then
-    local longer = math.floor(min(rate.per * excess / rate.starts, LONGEST_PERIOD) + 0.5)
-    record.excess = { starts = rate.starts, ends = self:next_start(rate) + longer }
-  end
-  record.held_until = self:next_start(rate) or record.held_until
-end
 
--- Return the limits of a queue and a task. Only that of the task counts costs.
-local function limits_of(queue, of_task)
-  local found = {}
-  append(found, queue.rate and { key = 'queue:' .. queue.name, rate = queue.rate })
-  append(found, of_task and { key = of_task.key, rate = of_task.rate, counts_costs = true })
-  return found
+  function Window:count_start(rate, cost)
+    local excess, record = cost - self:room(rate), self.records:edit(self.id)
+    if self.added == 0 then
+      self.starts:pop_until(now - rate.per, MAX_OLD_STARTS_PER_STEP)
+    end
+    self.starts:add(stamp[now] .. stamp[record.serial + 1])
+    record.serial, record.per, record.excess, self.added = record.serial + cost, rate.per, nil, self.added + cost
+    if excess > 0 then
+      local longer = math.floor(min(rate.per * excess / rate.starts, LONGEST_PERIOD) + 0.5)
+      record.excess = { starts = rate.starts, ends = self:next_start(rate) + longer }
+    end
+    record.held_until = self:next_start(rate) or record.held_until
+  end
 end
 
 -- Return the end of the hold of a group, if it is held.
@@ -100,67 +95,6 @@ end
 
 local function count_held_groups(queue)
   return index['holds:' .. queue]:count({ first = stamp[now + 1] })
-end
-
--- Hold a group at least until `held_until`, and keep its record at least until `kept_until`.
-local function keep_group(queue, turn, held_until, kept_until)
-  local id = queue .. ' ' .. turn
-  local record = GroupRates:edit(id)
-  record.held_until = max(record.held_until, held_until)
-  record.kept_until = max(record.kept_until, kept_until, record.held_until + ENDED_HOLD_KEPT)
-  local entry = record.held_until > 0 and stamp[record.held_until] .. turn or nil
-  GroupRates:put_dated(id, record, record.kept_until, { ['holds:' .. queue] = entry })
-end
-
-function steps.hold_group(request)
-  keep_group(request.queue, turn_of[request.group], now + request.delay, now)
-end
-
--- Count a start for all its limits, or for none.
-local function admit(queue, start)
-  local limits, of_group, cost = limits_of(queue, start.rate), start.group_limit, start.cost or 1
-  local turn = of_group and turn_of[of_group.group]
-  local window = turn and group_windows[queue.name .. ' ' .. turn]
-  if turn and hold_of(queue.name, turn) then
-    return false
-  elseif turn and window:room(of_group.rate) <= 0 then -- The rate is lower than that of the last start.
-    keep_group(queue.name, turn, window:next_start(of_group.rate), now)
-    return false
-  end
-  for _, limit in ipairs(limits) do
-    if windows[limit.key]:room(limit.rate) <= 0 then
-      return false
-    end
-  end
-  for _, limit in ipairs(limits) do
-    index.rates:add(limit.key)
-    windows[limit.key]:count_start(limit.rate, limit.counts_costs and cost or 1)
-  end
-  if turn then
-    window:count_start(of_group.rate, cost)
-    keep_group(queue.name, turn, 0, now + of_group.rate.per)
-  end
-  return true
-end
-
-local function have_room(limits)
-  for position = 1, #limits do
-    if limits[position].room <= 0 then
-      return false
-    end
-  end
-  return true
-end
-
-local function cost_of(id)
-  return (Jobs:get(id) or NONE).cost or 1
-end
-
-local function use_room(limits, id)
-  for position = 1, #limits do
-    local limit = limits[position]
-    limit.room = limit.room - (limit.counts_costs and cost_of(id) or 1)
-  end
 end
 
 -- Return a due time, or the end of the last hold by a rate limit if that is later.

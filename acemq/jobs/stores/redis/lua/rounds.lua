@@ -37,7 +37,10 @@ function Line:is_ready()
       outdated_left, Groups.is_behind = outdated_left - 1, true
     end
   end
-  return self.head and (not self.group_id or group_has_room(self.group_id, self.source.group_rate, id_in_subqueue(self.head)))
+  if self.head and self.group_id then
+    return group_has_room(self.group_id, self.source.group_rate, id_in_subqueue(self.head))
+  end
+  return self.head
 end
 
 local Round = {}
