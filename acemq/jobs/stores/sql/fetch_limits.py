@@ -121,9 +121,9 @@ class FetchLimits:
             self._room[key] -= jobs
         for rate in subqueue.rates:
             self._costs[rate.key] += jobs * (cost if rate is subqueue.task_rate else 1)
-        if cost > 1 and (rate := subqueue.task_rate) is not None and rate.key not in self._with_costs:
-            self._with_costs.add(rate.key)  # The first read has asked only for one start of each job.
-            self._starts[rate.key] = allowance(self._tx, rate, self._wanted * cost).starts
+        if cost > 1 and (of_task := subqueue.task_rate) is not None and of_task.key not in self._with_costs:
+            self._with_costs.add(of_task.key)  # The first read has asked only for one start of each job.
+            self._starts[of_task.key] = allowance(self._tx, of_task, self._wanted * cost).starts
 
     def _starts_left(self, rate: RateLimit) -> int:
         if rate.key not in self._starts:

@@ -284,7 +284,7 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
     now = to_time(tx.now)
     open_tasks = {task for task, breaker in open_breakers(tx).items() if breaker.holds_jobs(now)}
     holds = rate_holds(tx)
-    turn = j.c.turn if tx.tables.has_groups else sa.literal_column("0").label("turn")
+    turn = j.c.turn if tx.tables.has_groups else sa.literal_column("0", sa.Integer).label("turn")
     free: dict[str, datetime] = {}
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):

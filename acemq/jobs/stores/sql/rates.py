@@ -11,6 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
+from typing import Any
 
 import msgspec
 import sqlalchemy as sa
@@ -178,11 +179,13 @@ def rate_holds(tx: JobTransaction, groups: Collection[tuple[str, str]] = ()) -> 
     r = tx.tables.rates.c
     s = tx.tables.starts.c
     keys = {(holds_key(queue), turn_of(group)): group_rate_key(queue, group) for queue, group in groups}
-    found = [sa.select(r.rate_key, r.held_until, sa.null().label("turn")).where(r.rate_key > AFTER_GROUP_KEYS)]
+    found: list[Any] = [
+        sa.select(r.rate_key, r.held_until, sa.null().label("turn")).where(r.rate_key > AFTER_GROUP_KEYS)
+    ]
     if keys:
         queues, turns = map(set, zip(*keys, strict=True))
         found.append(sa.select(s.rate_key, s.at, s.number).where(s.rate_key.in_(queues), s.number.in_(turns)))
     return {
-        keys.get((row["rate_key"], row["turn"]), row["rate_key"]): to_time(row["held_until"] or 0)
+        keys.get((row["rate_key"], row["turn"])) or str(row["rate_key"]): to_time(row["held_until"] or 0)
         for row in tx.all(sa.union_all(*found))
     }

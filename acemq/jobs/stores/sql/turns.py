@@ -129,6 +129,7 @@ def in_turns(
                 at = bisect_left(capped, low)  # a long list takes time, so it is sent only after a capped group
                 skipped = capped[at : at + ROWS_PER_STATEMENT] if low - 1 in capped[at - 1 : at] else ()
 
+    firsts: Iterable[Row]
     if held is not None and held.is_paused:
         firsts = held.of_busy_groups(heads, lambda head, turn: read(head, turn, turn, 1) if may_take(head) else ())
     else:

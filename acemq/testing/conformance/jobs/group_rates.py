@@ -17,6 +17,7 @@ THOUSAND = Rate(1_000, per=MINUTE)
 OF_TASK = RateLimit(task_rate_key("t"), THOUSAND)
 OF_GROUPS: dict[str, Any] = {"group_rates": {"t": THOUSAND}}
 """The limits of a worker, as the fields of its fetch."""
+OF_TASKS: dict[str, Any] = {"rates": {"t": OF_TASK}}
 
 
 async def _add(bench: Bench, group: str, *costs: int, rate: Rate | None = None, **fields: Any) -> list[str]:
@@ -88,7 +89,7 @@ class GroupRateScenarios(JobStoreHooks):
 
     @job_scenario("J-281", "a job counts whole, and its excess prolongs the hold", "group_rates")
     async def test_j281_excess(self, bench: Bench) -> None:
-        for queue, limits in (("q", OF_GROUPS), ("r", {"rates": {"t": OF_TASK}})):
+        for queue, limits in (("q", OF_GROUPS), ("r", OF_TASKS)):
             began = bench.clock.now()
             for costs, started, wait, end in (
                 ((300,), 300, 10, None),
@@ -108,7 +109,7 @@ class GroupRateScenarios(JobStoreHooks):
     @job_scenario("J-282", "a period exceeds a rate by less than one job, whatever the costs", "group_rates")
     async def test_j282_any_costs(self, bench: Bench) -> None:
         chance = random.Random(282)
-        for queue, limits in (("q", OF_GROUPS), ("r", {"rates": {"t": OF_TASK}})):
+        for queue, limits in (("q", OF_GROUPS), ("r", OF_TASKS)):
             costs = [chance.choice((1, 1, 10, 130, 400, 1_500)) for _ in range(170)]
             *_, last = await _add(bench, "a", *costs, queue=queue)
             starts: list[tuple[datetime, int]] = []
@@ -206,6 +207,6 @@ class GroupRateScenarios(JobStoreHooks):
             await _add(bench, group, *[1_000] * 3, queue="r")
         served = Counter[str]()
         for _ in range(4):
-            served += await _run(bench, {"rates": {"t": OF_TASK}}, queues="r")
+            served += await _run(bench, OF_TASKS, queues="r")
             await bench.forward(MINUTE)
         assert served == dict.fromkeys("abcd", 1_000)
