@@ -11,8 +11,9 @@ from typing import Any, cast
 from acemq import ThrottledError
 from acemq.jobs import JobContext, Jobs, Place, Rate
 from acemq.jobs.stores import GroupRates
+from acemq.jobs.stores.sql.groups import holds_key
 from benches.clients.acemq_groups import _analyze, _fill, _in_groups  # pyright: ignore[reportPrivateUsage]
-from benches.clients.acemq_jobs import _jobs, _work_off  # pyright: ignore[reportPrivateUsage]
+from benches.clients.acemq_jobs import _execute, _jobs, _work_off  # pyright: ignore[reportPrivateUsage]
 from benches.order import Order, new_order
 from benches.running import Figures, Meter, Task, serve
 
@@ -73,9 +74,7 @@ async def busy(task: Task) -> Figures:
     async with _jobs(task) as jobs:
         handler: Any = jobs.task("job", queue=task.queue, group_rate=_NEVER_REACHED)(handle)
         await _fill(jobs, task.waiting, _in_groups(handler, task.waiting))
-        hold = cast("GroupRates", jobs.store).hold_group
-        for numbers in batched(range(task.waiting), 20, strict=False):
-            await asyncio.gather(*(hold(task.queue, f"tenant {number}", _HOUR) for number in numbers))
+        await _hold_all(jobs, task)
         await _fill(jobs, task.count, [handler.options(group="busy")])
         await _analyze(task)
         async with jobs.work(task.queue, concurrency=task.prefetch):
@@ -86,6 +85,18 @@ async def busy(task: Task) -> Figures:
             longest = max([await waits.get() for _ in range(3)])
             await meter.over.wait()
     return {**meter.figures(), "ms": round(longest * 1_000, 1)}
+
+
+async def _hold_all(jobs: Jobs, task: Task) -> None:
+    """On PostgreSQL, a commit for each hold would take longer than the measure."""
+    if task.url.startswith("postgresql"):
+        until = int((time.time() + _HOUR.total_seconds()) * 1_000_000)
+        holds = f"SELECT '{holds_key(task.queue)}', turn, {until}, {until} FROM acemq_jobs"
+        await _execute(task, f"INSERT INTO acemq_job_starts (rate_key, number, at, expires_at) {holds}")
+        return
+    hold = cast("GroupRates", jobs.store).hold_group
+    for numbers in batched(range(task.waiting), 20, strict=False):
+        await asyncio.gather(*(hold(task.queue, f"tenant {number}", _HOUR) for number in numbers))
 
 
 async def below(task: Task) -> Figures:
