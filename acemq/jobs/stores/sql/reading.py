@@ -74,7 +74,9 @@ def _select_job(tables: JobTables) -> sa.Executable:
         joined = joined.outerjoin(table, table.c.id == asked.c.job)
         for column in table.c:
             by_name[column.name].append(column)
-    places = [(table.c.id.is_not(None), sa.literal_column(f"'{place}'")) for place, table in tables.places.items()]
+    places = [
+        (table.c.id.is_not(None), sa.literal_column(f"'{place}'", sa.Text)) for place, table in tables.places.items()
+    ]
     return sa.select(
         asked.c.clock,
         sa.case(*places).label("place"),
