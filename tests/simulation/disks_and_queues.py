@@ -174,7 +174,7 @@ def handler_attempts(play):
 def healthy_messages(play):
     """A healthy message is booked once, and is never dead-lettered.
 
-    ../../guide/retries.md: "The message returns every 5 s until there is room"
+    retries.md: "A message whose database has no room returns every 5 s, and uses no attempt."
     """
     for label in sorted(play.copies_in(is_dead_letter_queue).intersection(play.healthy())):
         yield f"{label} is a dead letter"
@@ -197,7 +197,7 @@ def outbox_records(play):
 def queues_return(play):
     """A message that has failed for good reaches its dead-letter or parked queue.
 
-    ../../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
+    ../../operations/troubleshooting.md: "acemq declares the queue again, and continues."
     """
     for label in sorted(play.troubles.keys() - play.healthy() - play.copies_in(is_dead_letter_queue)):
         yield f"{label} has failed for good, and is no dead letter"
@@ -206,7 +206,7 @@ def queues_return(play):
 def work_goes_on(play):
     """No message is left waiting, and a partition keeps its order.
 
-    ../../operations/troubleshooting.md: "acemq declares the queue again, and goes on."
+    ../../operations/troubleshooting.md: "acemq declares the queue again, and continues."
     ordered.md: "The next message starts only after the previous one is acknowledged."
     """
     if waiting := play.waiting():

@@ -20,7 +20,10 @@ def ledger_of(place):
 
 
 class DrawnOutage:
-    """ordered.md: "when 15 processes have died while it was the first there"."""
+    """A partition halts only for its deaths.
+
+    ordered.md: "when 15 processes have died while it was the first there"
+    """
 
     def __init__(self, world, random):
         self._world, self._random, self._numbers = world, random, itertools.count()
