@@ -127,7 +127,7 @@ def _load_topology(where: str, url: str | None) -> tuple[Topology, Sequence[Part
 
 def _project_setting(name: str) -> str | None:
     try:
-        value: object = tomllib.loads(Path("pyproject.toml").read_text("utf-8"))
+        value: object = tomllib.loads(Path("pyproject.toml").read_text("utf-8-sig"))
     except FileNotFoundError:
         return None
     except (OSError, ValueError) as error:

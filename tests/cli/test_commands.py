@@ -342,6 +342,15 @@ async def test_broker_and_topology_may_stand_in_pyproject(
     assert (await run("topology", "show")).code == ExitCode.DONE
 
 
+@pytest.mark.parametrize("acemq_url", ["memory://"])
+async def test_pyproject_may_begin_with_a_byte_order_mark(
+    run: Run, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "pyproject.toml").write_text('[tool.acemq]\ntopology = "tests.cli.shop:topology"\n', "utf-8-sig")
+    assert (await run("topology", "show")).code == ExitCode.DONE
+
+
 @pytest.mark.parametrize(
     ("settings", "text"),
     [
