@@ -7,9 +7,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.sql.duplicates import OpenDuplicates
 from acemq.jobs.stores.sql.group_rates import QueueGroup
 from acemq.jobs.stores.sql.groups import turn_of
-from acemq.jobs.stores.sql.inserting import lock_keys
 from acemq.jobs.stores.sql.rates import Demand, admit, queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
@@ -26,7 +26,7 @@ from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import FencedId, Heartbeat, HeartbeatResult, RateLimit, Start, Watched, WorkerRecord
 
 
-def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
+def start(tx: JobTransaction, starts: Sequence[Start], duplicates: OpenDuplicates) -> list[bool]:
     j = tx.tables.jobs
     locked = tx.lock(
         sa.select(j.c.id, j.c.fence, j.c.state, j.c.queue, j.c.dedupe_until)
@@ -34,7 +34,7 @@ def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
         .order_by(j.c.id)
     )
     rows = {FencedId(row["id"], row["fence"]): row for row in locked}
-    held_up = _held_up_by_duplicates(tx, [rows[each.job] for each in starts if each.runs_handler and each.job in rows])
+    held_up = duplicates.held_up(tx, [rows[each.job] for each in starts if each.runs_handler and each.job in rows])
     queues = {job: row["queue"] for job, row in rows.items() if row["state"] == FETCHED and job.id not in held_up}
     started = _allowed(tx, starts, queues)
     groups: defaultdict[tuple[int | None, ...], list[str]] = defaultdict(list)
@@ -60,20 +60,6 @@ def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
     handled = started & {each.job.id for each in starts if each.runs_handler}
     free_keys(tx, [row["id"] for row in locked if row["dedupe_until"] == UNTIL_STARTED and row["id"] in handled])
     return results
-
-
-def _held_up_by_duplicates(tx: JobTransaction, rows: Sequence[Row]) -> set[str]:
-    """Return the jobs that must not start yet, because they would miss the changes of an uncommitted duplicate.
-
-    Its transaction has locked the job's key and may need further keys, so to wait with one of those would deadlock.
-    If all jobs are held up, this waits for the first. Otherwise overlapping duplicates could hold that up for ever.
-    """
-    keyed = [row["id"] for row in rows if row["state"] == FETCHED and row["dedupe_until"] == UNTIL_STARTED]
-    held_up = lock_keys(tx, keyed, skip=True)
-    if held_up and len(held_up) == len(rows):
-        lock_keys(tx, keyed[:1], skip=False)
-        held_up.remove(keyed[0])
-    return held_up
 
 
 def _allowed(tx: JobTransaction, starts: Sequence[Start], queues: Mapping[FencedId, str]) -> set[str]:

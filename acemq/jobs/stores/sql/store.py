@@ -49,6 +49,7 @@ from acemq.jobs.stores.sql import (
 )
 from acemq.jobs.stores.sql.cancelled import SqlCancelledJobs
 from acemq.jobs.stores.sql.ddl import job_tables_sql
+from acemq.jobs.stores.sql.duplicates import OpenDuplicates
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
@@ -146,6 +147,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._needs_own_pool = False
         self._prefix: str = source.options["prefix"]
         self._used_up = UsedUpLimits(clock or SYSTEM)
+        self._start = partial(leases.start, duplicates=OpenDuplicates())
         self._next_repair = 0
         self._held_back: set[str] = set()
         """The workers whose last fetch was the general one, which alone meets caps and half-open breakers."""
@@ -313,7 +315,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def start(self, starts: Sequence[Start]) -> list[bool]:
         fast = self._runner.fast if starts else None
         done = None if fast is None else await self._runner.run_fast(partial(fast.start, starts=starts))
-        return await self._runner.run(partial(leases.start, starts=starts)) if done is None else done
+        return await self._runner.run(partial(self._start, starts=starts)) if done is None else done
 
     async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
         await self._runner.run(partial(group_rates.hold_group, queue=queue, group=group, delay=to_microseconds(delay)))

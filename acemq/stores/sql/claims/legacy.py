@@ -13,8 +13,9 @@ from sqlalchemy.exc import IntegrityError, OperationalError
 
 from acemq._drivers.sql.errors import is_lock_timeout
 from acemq._drivers.sql.install_lock import stable_hash
+from acemq._drivers.sql.lock_waits import short_lock_waits
 from acemq.core.claims.keys import LegacyForm, LegacyKey
-from acemq.stores.sql.claims.statements import IdempotencyStatements, short_lock_waits
+from acemq.stores.sql.claims.statements import IdempotencyStatements
 
 # The rows with these keys say until when such claims can matter. They never expire.
 _BY_ID = "acemq: claims by message id alone"

@@ -2,8 +2,6 @@
 
 import codecs
 import re
-from collections.abc import Generator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cache, partial
 from typing import Any
 
@@ -202,31 +200,3 @@ def _python_encoding(encoding: str) -> str:
         return codecs.lookup(encoding.replace("WIN", "cp")).name
     except LookupError:
         return "utf-8"
-
-
-class MySqlSession(msgspec.Struct, frozen=True):
-    """The settings of a connection to MySQL. Other databases have the defaults."""
-
-    undoes_all: bool = False
-    """Whether a lock timeout rolls back the whole transaction."""
-    database: str | None = None
-
-
-_WITH_DEFAULTS = nullcontext(MySqlSession())
-
-
-def short_lock_waits(connection: Connection, kind: str) -> AbstractContextManager[MySqlSession]:
-    """Let MySQL wait one second at most for a lock."""
-    return _short_lock_waits(connection) if kind == "mysql" else _WITH_DEFAULTS
-
-
-@contextmanager
-def _short_lock_waits(connection: Connection) -> Generator[MySqlSession]:
-    asked = "SELECT @@innodb_lock_wait_timeout, @@innodb_rollback_on_timeout, DATABASE()"
-    limit, undoes_all, database = connection.exec_driver_sql(asked).one()
-    connection.exec_driver_sql("SET SESSION innodb_lock_wait_timeout = 1")
-    try:
-        yield MySqlSession(bool(undoes_all), database)
-    finally:
-        if not connection.invalidated:
-            connection.exec_driver_sql(f"SET SESSION innodb_lock_wait_timeout = {int(limit)}")

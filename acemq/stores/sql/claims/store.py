@@ -18,6 +18,7 @@ from acemq._drivers.sql.database import Work, retry_transaction
 from acemq._drivers.sql.errors import is_lock_timeout, is_rolled_back
 from acemq._drivers.sql.home_schema import HomeSchema, visible_schema
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.lock_waits import short_lock_waits
 from acemq._drivers.sql.upgrades import upgrade_copies
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.checks import check_range
@@ -33,7 +34,7 @@ from acemq.stores.sql.claims.horizons import delete_old_claims, is_behind_horizo
 from acemq.stores.sql.claims.legacy import LegacyClaims
 from acemq.stores.sql.claims.refusals import StoredRefusal
 from acemq.stores.sql.claims.rows import StoredClaim, read_claims
-from acemq.stores.sql.claims.statements import CLAIMED, CONFIRMED, IdempotencyStatements, short_lock_waits
+from acemq.stores.sql.claims.statements import CLAIMED, CONFIRMED, IdempotencyStatements
 from acemq.stores.sql.claims.tenants import TenantClaims
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.table_store import TableStore

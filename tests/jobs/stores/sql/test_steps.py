@@ -7,10 +7,12 @@ import asyncpg
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore
+from acemq import DbJobStore, MovableClock
+from acemq._drivers.sql import lock_waits
+from acemq.jobs.stores.sql import duplicates
 from acemq.jobs.values import CompletedKey, Dedupe, JobFetchRequest, NewJob, Start, Succeed, Until
 from tests.jobs.databases import async_engine, changed, execute, new_database
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 LEASE = timedelta(minutes=10)
 on_postgresql = pytest.mark.parametrize("url", ["postgresql", "postgresql+psycopg"], indirect=True)
@@ -307,7 +309,9 @@ async def test_start_leaves_out_a_job_with_an_uncommitted_duplicate(store, url):
 
 
 @on_postgresql
-async def test_start_waits_for_one_key_if_all_its_jobs_have_uncommitted_duplicates(store, url):
+async def test_start_waits_for_one_key_if_all_its_jobs_have_uncommitted_duplicates(store, url, monkeypatch):
+    monkeypatch.setattr(lock_waits, "WAIT_SECONDS", int(LIMIT_SECONDS))
+
     async def is_waiting():
         waits = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
         async with transaction(url) as other:
@@ -321,3 +325,46 @@ async def test_start_waits_for_one_key_if_all_its_jobs_have_uncommitted_duplicat
             starting = asyncio.create_task(store.start(starts))
             await until_async(is_waiting)
         assert await starting == [True, False]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("url", ["postgresql", "postgresql+psycopg", "mariadb"], indirect=True)
+async def test_jobs_with_duplicates_in_a_long_transaction_give_way_and_cost_one_wait_in_five_seconds(url, monkeypatch):
+    waits, lock, clock = [], duplicates.lock_briefly, MovableClock()
+    monkeypatch.setattr(duplicates, "lock_briefly", lambda *given: waits.append(clock.now()) or lock(*given))
+    store = DbJobStore(url, create_schema=True, clock=clock)
+
+    async def start_two():
+        request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=2, lease=LEASE)
+        runs = [each.job for each in (await store.fetch(request)).jobs]
+        terms = {"lease": LEASE, "max_attempts": 1, "max_age": None, "retry_after_crash": False}
+        started = dict(zip(runs, await store.start([Start(job=run, **terms) for run in runs]), strict=True))
+        await store.release([run for run in runs if not started[run]])
+        return {run.id: is_started for run, is_started in started.items()}
+
+    await store.open()
+    try:
+        await store.insert([*(job(key, dedupe=Dedupe(key, Until.STARTED)) for key in "abcd"), job("mail")])
+        async with transaction(url) as within:
+            assert all([await is_duplicate(store, within, key) for key in "abcd"])
+            fetches = [await start_two() for _ in range(4)]
+            assert fetches == [{"a": False, "b": False}, {"c": False, "d": False}, {"mail": True}, {}]
+            assert len(waits) == 1
+            await clock.advance(timedelta(seconds=5))
+            assert (await start_two(), len(waits)) == ({"a": False, "b": False}, 2)
+        await clock.advance(timedelta(seconds=2))
+        assert await start_two() | await start_two() == dict.fromkeys("abcd", True)
+    finally:
+        await store.close()
+
+
+@pytest.mark.full
+async def test_a_brief_wait_for_a_lock_leaves_the_limit_of_its_connection_as_it_was(url):
+    is_postgresql = url.startswith("postgresql")
+    name = "lock_timeout" if is_postgresql else "innodb_lock_wait_timeout"
+    show = sa.text(f"SHOW {name}" if is_postgresql else f"SELECT @@{name}")
+    async with transaction(url) as within:
+        await within.exec_driver_sql(f"SET {name} = 7000")
+        before = await within.scalar(show)
+        assert await within.run_sync(lock_waits.lock_briefly, lambda: None)
+        assert await within.scalar(show) == before
