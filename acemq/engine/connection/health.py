@@ -5,6 +5,7 @@ import inspect
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from datetime import timedelta
+from functools import partial
 from typing import Any, Literal
 
 import msgspec
@@ -102,7 +103,7 @@ class Checks:
 
     async def ask(self, within: timedelta) -> Health:
         checks: list[tuple[str, Check]] = [("connection", lambda: self._connection(within))]
-        checks += self._of_consumers()
+        checks += self._of_consumers(within)
         checks += self._own.items()
         asked = [(name, asyncio.ensure_future(_call(check))) for name, check in _with_unique_names(checks)]
         try:
@@ -160,18 +161,18 @@ class Checks:
 
     # Consumers
 
-    def _of_consumers(self) -> list[tuple[str, Check]]:
+    def _of_consumers(self, within: timedelta) -> list[tuple[str, Check]]:
         open_now = [consumer for consumer in self._consumers if _is_listed(consumer)]
         names = Counter(consumer.name for consumer in open_now)
         return [
-            (f"consumer {each.name}" + (f" of {each.queue}" if names[each.name] > 1 else ""), self._check_of(each))
+            (
+                f"consumer {each.name}" + (f" of {each.queue}" if names[each.name] > 1 else ""),
+                partial(self._consumer, each, within),
+            )
             for each in open_now
         ]
 
-    def _check_of(self, consumer: AnyConsumer) -> Check:
-        return lambda: self._consumer(consumer)
-
-    async def _consumer(self, consumer: AnyConsumer) -> HealthPart:
+    async def _consumer(self, consumer: AnyConsumer, within: timedelta) -> HealthPart:
         now = self._clock.now()
         where = f"queue {consumer.queue!r}"
         subscription = consumer.subscription
@@ -223,7 +224,7 @@ class Checks:
             return _status("degraded", f"{where}: {consumer.held_problem}")
         if consumer.state is ConsumerState.PAUSED:
             return _status("up", f"{where}: paused")
-        idle = await self._idle_for(consumer) if link.blocked is None else 0.0
+        idle = await self._idle_for(consumer, within / 2) if link.blocked is None else 0.0
         if idle >= IDLE_LIMIT.total_seconds():
             return _status("degraded", f"{where}: messages wait, and none was fetched for {idle:.0f} s")
         can = self._transport.capabilities_of("queue", consumer.queue)
@@ -232,7 +233,7 @@ class Checks:
             return _status("up", f"{where} keeps no count of deliveries: max_deliveries has no effect")
         return _status("up")
 
-    async def _idle_for(self, consumer: AnyConsumer) -> float:
+    async def _idle_for(self, consumer: AnyConsumer, within: timedelta) -> float:
         """Return the seconds since messages were first seen waiting without a fetch."""
         self._waiting_since = {
             each: at for each, at in self._waiting_since.items() if each.state is not ConsumerState.CLOSED
@@ -246,9 +247,11 @@ class Checks:
             self._waiting_since.pop(consumer, None)
             return 0.0
         try:
-            depths = [await self._depths.of(queue) for queue in consumer.queues]
-        except AcemqError:
-            return 0.0  # the part of the connection reports it
+            async with asyncio.timeout(within.total_seconds()):
+                depths = [await self._depths.of(queue) for queue in consumer.queues]
+        except AcemqError, TimeoutError:
+            # A depth that fails or is late tells nothing new. The part of the connection reports a silent broker.
+            return 0.0 if since is None else now - since
         if not any(depth.ready for depth in depths if depth is not None) or consumer.in_flight or consumer.held:
             self._waiting_since.pop(consumer, None)
             return 0.0

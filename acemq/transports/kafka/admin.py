@@ -74,6 +74,12 @@ class Commit(msgspec.Struct, frozen=True):
     note: str
 
 
+def commits_in(found: list[TopicPartition]) -> dict[Partition, Commit]:
+    return {
+        (each.topic, each.partition): Commit(each.offset, each.metadata or "") for each in found if each.offset >= 0
+    }
+
+
 class Admin:
     def __init__(self, cluster: Cluster, commits: CommitReader) -> None:
         self._cluster, self._commits = cluster, commits
@@ -223,11 +229,7 @@ class Admin:
             return {}
         asked = [TopicPartition(*each) for each in partitions]
         found = await self._ask("describe group", lambda _, limit: {group: self._commits.ask(group, asked, limit)})
-        return {
-            (each.topic, each.partition): Commit(each.offset, each.metadata or "")
-            for each in found[group]
-            if each.offset >= 0
-        }
+        return commits_in(found[group])
 
     async def groups(self) -> list[str]:
         """Return the groups that the user may see."""

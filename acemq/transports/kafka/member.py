@@ -6,19 +6,21 @@ The member fetches nothing. So a release that waits for handlers, or a slow comm
 import asyncio
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Protocol
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
-from .admin import Commit, Partition
+from .admin import Commit, Partition, commits_in
 from .clients import POLL_SECONDS, Clients, ClientThread, error_in, is_denied, log
 
 _TRUSTED_SHARE = 0.9
 """The share of the session's timeout for which an accepted commit proves that no other process has the partitions."""
 _LEAVE_SECONDS = 3.0
 """Longest wait for the end of a rebalance, during which the client does not leave its group."""
+_READ_SECONDS = 1.0
+"""Longest time for which a read of the commits holds up the member's own."""
 _ADVICE = {
     "INCONSISTENT_GROUP_PROTOCOL": "Stop the consumers of other libraries in this group",
     "INVALID_SESSION_TIMEOUT": "Choose a session_timeout that the brokers allow",
@@ -37,6 +39,7 @@ class Assignment:
 
 
 type Commits = Mapping[Partition, tuple[Assignment, Commit]]
+type _Read = asyncio.Future[dict[Partition, Commit] | None]
 
 
 class GroupEvents(Protocol):
@@ -59,6 +62,7 @@ class GroupMember(ClientThread[Consumer]):
         self._session = clients.options.session_timeout.total_seconds()
         self._assignments: dict[int, Assignment] = {}
         self._requests: deque[tuple[Commits, asyncio.Future[bool]]] = deque()
+        self._reads: deque[tuple[Collection[Partition], _Read]] = deque()
         self._latest: dict[Partition, tuple[Assignment, Commit]] = {}
         self._unsent: set[Partition] = set()
         self._unanswered: set[asyncio.Future[bool]] = set()
@@ -85,6 +89,16 @@ class GroupMember(ClientThread[Consumer]):
             self._requests.append((commits, answer))
             self._has_work.set()
         return answer
+
+    async def read_commits(self, partitions: Collection[Partition]) -> dict[Partition, Commit] | None:
+        """Return the group's commits, also those of other processes. `None`: the member gets no prompt answer."""
+        answer: _Read = self._loop.create_future()
+        self._reads.append((partitions, answer))
+        self._has_work.set()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(2 * _READ_SECONDS):
+                return await answer
+        return None
 
     @property
     def is_stuck(self) -> bool:
@@ -117,7 +131,9 @@ class GroupMember(ClientThread[Consumer]):
         if event is not None and (error := event.error()) is not None:
             self._on_error(error)
         self._send_commits()
-        if self._has_joined:
+        if self._reads:
+            self._read(*self._reads.popleft())
+        elif self._has_joined:
             self._wait_for_work(POLL_SECONDS)
 
     def _start_anew(self) -> None:
@@ -223,6 +239,16 @@ class GroupMember(ClientThread[Consumer]):
                 del self._latest[partition]
             else:
                 self._on_error(error, partition[0])
+
+    def _read(self, partitions: Collection[Partition], answer: _Read) -> None:
+        if answer.done():
+            return
+        commits = None
+        with suppress(KafkaException):
+            found = self.client.committed([TopicPartition(*each) for each in partitions], timeout=_READ_SECONDS)
+            if all(each.error is None for each in found):
+                commits = commits_in(found)
+        self._post(lambda: None if answer.done() else answer.set_result(commits))
 
     def _answer(self, answers: list[asyncio.Future[bool]], is_stored: bool) -> None:
         self._events.update()

@@ -150,7 +150,8 @@ class KafkaTransport(LifeCycle[KafkaParts]):
     async def depth(self, queue: str) -> Depth:
         parts = self._require_open()
         place = await parts.registry.require(queue)
-        ready, held = await parts.positions.backlog(place, parts.readers.feeds_of(place.entry))
+        feeds, member = parts.readers.feeds_of(place.entry), parts.readers.member_of(place.entry)
+        ready, held = await parts.positions.backlog(place, feeds, member)
         is_exact = place.entry.kind == "letters"
         members = await parts.admin.count_members(place.entry.group) if place.entry.kind == "work" else None
         return Depth(ready=ready, held=held, delayed=None, exact=is_exact, at=self._clock.now(), consumers=members)

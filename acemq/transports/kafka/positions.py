@@ -11,6 +11,7 @@ from .admin import Admin, Commit, Partition, Topic
 from .clients import log
 from .entries import MarkEntry, QueueEntry
 from .feed import Feed
+from .member import GroupMember
 from .producer import RecordWriter
 from .progress import FeedProgress, is_for_deleted_topic, is_for_other_topic
 from .records import NewRecord
@@ -52,11 +53,13 @@ class Positions:
             for number in range(topics[source.topic].count)
         ]
 
-    async def read(self, entry: QueueEntry, inputs: Collection[QueueInput]) -> dict[QueueInput, FeedProgress]:
+    async def read(
+        self, entry: QueueEntry, inputs: Collection[QueueInput], member: GroupMember | None = None
+    ) -> dict[QueueInput, FeedProgress]:
         """Return the stored progress of each input."""
         if entry.kind == "letters":
             return {each: FeedProgress((await self._tables.letters(each.topic, each.number)).first) for each in inputs}
-        commits = await self._commits_of(entry, inputs)
+        commits = await self._commits_of(entry, inputs, member)
         return {each: self._progress_of(entry, each, commits.get(each.partition)) for each in inputs}
 
     async def resume(
@@ -83,10 +86,15 @@ class Positions:
                 log.warning("%s, which seems to come from another cluster. %r goes on there", stands, entry.name)
         return stored
 
-    async def _commits_of(self, entry: QueueEntry, inputs: Collection[QueueInput]) -> dict[Partition, Commit]:
-        if entry.kind == "private":
+    async def _commits_of(
+        self, entry: QueueEntry, inputs: Collection[QueueInput], member: GroupMember | None = None
+    ) -> dict[Partition, Commit]:
+        """The group's `member` in this process has a client already. Any other way may need a new one."""
+        if entry.kind == "private" or not inputs:
             return {}
-        return await self._admin.commits(entry.group, [each.partition for each in inputs])
+        partitions = [each.partition for each in inputs]
+        commits = None if member is None else await member.read_commits(partitions)
+        return await self._admin.commits(entry.group, partitions) if commits is None else commits
 
     def _progress_of(self, entry: QueueEntry, input: QueueInput, commit: Commit | None) -> FeedProgress:
         source, topic, number = input
@@ -119,7 +127,9 @@ class Positions:
         except AccessDenied as error:
             log.warning("the handled retries of %r stay in their topics: %s", entry.name, error)
 
-    async def backlog(self, place: QueuePlace, feeds: Mapping[Partition, Feed]) -> Backlog:
+    async def backlog(
+        self, place: QueuePlace, feeds: Mapping[Partition, Feed], member: GroupMember | None = None
+    ) -> Backlog:
         """Count offsets, as Kafka's lag does. `feeds` are those of this process, which know more than the commits."""
         entry = place.entry
         inputs = await self._inputs_at(place)
@@ -127,7 +137,8 @@ class Positions:
             letters = sum([len((await self._tables.letters(each.topic, each.number)).offsets) for each in inputs])
             held = sum(len(feeds[each.partition].unsettled) for each in inputs if each.partition in feeds)
             return Backlog(max(letters - held, 0), held)
-        stored = await self.read(entry, inputs)
+        own = {each: feeds[each.partition].progress for each in inputs if each.partition in feeds}
+        stored = own | await self.read(entry, [each for each in inputs if each not in own], member)
         partitions = [each.partition for each in inputs]
         beginnings = await self._admin.beginnings(partitions)
         ends = await self._admin.high_watermarks(partitions)

@@ -72,11 +72,11 @@ class QueueReader:
         self._is_outdated = TimedEvent()
         self._intake = Intake(entry, parts.registry, parts.tables, parts.unmatched, self.advance)
         self.leaders = LeaderWatch(entry.name, parts.admin, self.feeds.keys)
-        self._member: GroupMember | None = None
+        self.member: GroupMember | None = None
         if entry.kind == "private":
             self.assigned([Assignment(0)])
         else:
-            self._member = self._join()
+            self.member = self._join()
         self._handovers = TaskSet()
         self._tasks = [
             supervise(self._keep_feeds, f"acemq follows the partitions of {entry.name}"),
@@ -97,7 +97,7 @@ class QueueReader:
         cluster = self._parts.cluster
         if not cluster.is_connected:
             return cluster.last_error or "no connection"
-        if problem := self._failure or (self._member.problem if self._member else None):
+        if problem := self._failure or (self.member.problem if self.member else None):
             return problem
         if self.serves(queue) and self._trusted_seconds <= 0:
             return f"group {self.entry.group!r} has not confirmed in time that this process still has its partitions"
@@ -105,7 +105,7 @@ class QueueReader:
 
     @property
     def _trusted_seconds(self) -> float:
-        return inf if self._member is None else self._member.trusted_until - time.monotonic()
+        return inf if self.member is None else self.member.trusted_until - time.monotonic()
 
     def update(self) -> None:
         """Let the subscriptions report their state, now and when the trust in the assignments ends."""
@@ -180,7 +180,7 @@ class QueueReader:
     # Committing
 
     def commit_soon(self, feed: Feed) -> None:
-        if self._member is not None:
+        if self.member is not None:
             if not self._uncommitted and not self.is_closed:
                 self._timers["commit"] = self._loop.call_later(COMMIT_SECONDS, self.commit)
             self._uncommitted.add(feed)
@@ -191,11 +191,11 @@ class QueueReader:
             self._timers.pop("commit").cancel()
         current = [feed for feed in (*feeds, *self._uncommitted) if self.feeds.get(feed.partition) is feed]
         self._uncommitted.clear()
-        if self._member is None:
+        if self.member is None:
             done: asyncio.Future[bool] = self._loop.create_future()
             done.set_result(True)
             return done
-        return self._member.commit({feed.partition: (feed.assignment, feed.to_commit()) for feed in current})
+        return self.member.commit({feed.partition: (feed.assignment, feed.to_commit()) for feed in current})
 
     async def _keep_position(self) -> None:
         while True:
@@ -247,13 +247,13 @@ class QueueReader:
         return GroupMember(self._parts.clients, self.entry.group, divided, self)
 
     async def _keep_member(self) -> None:
-        while (member := self._member) is not None:
+        while (member := self.member) is not None:
             was_stuck = member.is_stuck
             await asyncio.sleep(_STUCK_SECONDS)
             if was_stuck and member.is_stuck:
                 log.warning("%r joins its group with a new client, as the old one cannot connect", self.entry.name)
                 member.abandon()
-                self._member = self._join()
+                self.member = self._join()
 
     def assigned(self, assignments: list[Assignment], /) -> None:
         self._assignments |= {each.number: each for each in assignments}
@@ -285,8 +285,8 @@ class QueueReader:
             try:
                 was_missing = missing is not None
                 self._failure = missing = await self._renew_feeds()
-                if was_missing and missing is None and self._member is not None and not self._assignments:
-                    self._member.rejoin()
+                if was_missing and missing is None and self.member is not None and not self._assignments:
+                    self.member.rejoin()
             except AcemqError as error:
                 self._failure = str(error)
             self.is_settled = self._has_joined and not self._is_outdated.is_set
@@ -415,15 +415,15 @@ class QueueReader:
         try:
             await self._commit_release(feeds, is_counted=True)
         finally:
-            if self._member is not None:
-                self._member.stop()
+            if self.member is not None:
+                self.member.stop()
             for task in (*self._tasks, *self._handovers):
                 await end_task(task)
-        if self._member is not None and self._parts.cluster.is_connected:
+        if self.member is not None and self._parts.cluster.is_connected:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_LAST_COMMIT_SECONDS):
                     await self._note_position(feeds)
-                    await self._member.ended.wait()
+                    await self.member.ended.wait()
 
 
 def _warn_of_added_partition(entry: QueueEntry, feed: Feed) -> None:

@@ -13,6 +13,7 @@ from acemq.transports.base.leases import PulledDeliveries
 from .admin import CALL_SECONDS, Partition
 from .entries import QueueEntry
 from .feed import Feed, RecordReceipt
+from .member import GroupMember
 from .reader import QueueReader
 from .registry import QueuePlace
 from .subscription import KafkaSubscription
@@ -37,6 +38,10 @@ class Readers:
     def feeds_of(self, entry: QueueEntry) -> Mapping[Partition, Feed]:
         reader = self._open.get(entry.target or entry.name)
         return {} if reader is None else reader.feeds
+
+    def member_of(self, entry: QueueEntry) -> GroupMember | None:
+        reader = self._open.get(entry.target or entry.name)
+        return reader.member if reader is not None and reader.entry.group == entry.group else None
 
     def is_subscribed(self, entry: QueueEntry, queue: str) -> bool | None:
         """Whether this process consumes the queue. `None`: the group has not given it to this process."""

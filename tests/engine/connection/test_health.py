@@ -354,6 +354,22 @@ async def test_work_that_waits_while_nothing_is_fetched_degrades_its_consumer_af
             assert (await mq.health()).status == "up"
 
 
+async def test_a_depth_that_comes_late_leaves_an_idle_consumer_up(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    asked = []
+
+    async def hang(transport: object, queue: str) -> None:
+        asked.append(queue)
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr("acemq.transports.memory.MemoryTransport.depth", hang)
+    clock = MovableClock()
+    async with acemq.connect(f"memory://{name}", clock=clock) as mq:
+        await mq.declare(Topology().queue("orders"))
+        async with mq.consume("orders", int, lambda message: None):
+            await clock.advance(timedelta(minutes=1))
+            assert ((await mq.health()).status, asked) == ("up", ["orders"])
+
+
 # Stats
 
 

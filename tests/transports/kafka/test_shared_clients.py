@@ -12,7 +12,7 @@ from acemq.transports.kafka import commits, fetcher
 from tests.services.kafka import GUEST
 from tests.transports.kafka.client import Inbox
 from tests.transports.kafka.many_queues import names_of, topology_of
-from tests.waiting import until
+from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 
@@ -93,6 +93,31 @@ async def test_questions_about_many_groups_take_turns_with_a_few_clients(mq, oth
     assert [each.ready for each in depths] == [*range(count)]
     assert max(running) == commits.MAX_CLIENTS
     await until(lambda: sum(isinstance(each, commits._GroupClient) for each in threads) <= commits.MAX_CLIENTS)
+
+
+async def test_the_depth_of_a_consumed_queue_needs_no_client_even_if_another_process_shares_it(mq, url, monkeypatch):
+    await mq.declare(Topology().queue("orders", partitions=2))
+    inbox, asked = Inbox(), []
+    async with (
+        acemq.connect(url) as second,
+        mq.consume("orders", int, inbox.handle),
+        second.consume("orders", int, inbox.handle),
+    ):
+        readers = [parts_of(each).readers._open["orders"] for each in (mq, second)]
+        await until(lambda: all(each.is_settled and each.serves("orders") for each in readers))
+        for number in range(10):
+            await mq.send("orders", number, ordering_key=str(number))
+        await inbox.has(10)
+        ask = commits.CommitReader.ask
+        monkeypatch.setattr(commits.CommitReader, "ask", lambda *given: asked.append(given) or ask(*given))
+
+        async def is_empty():
+            return (await runtime_of(mq).transport.depth("orders")).ready == 0
+
+        await until_async(is_empty)
+        assert asked == []
+        monkeypatch.setattr(readers[0].member, "_read", lambda *_: None)  # The member is busy, as in a rebalance.
+        assert (await is_empty(), len(asked)) == (True, 1)
 
 
 @pytest.mark.parametrize("topics", ["their own", "one exchange"])
