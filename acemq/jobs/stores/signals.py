@@ -8,9 +8,10 @@ gets a name, so a signal and that timeout never both count. Any other wait lists
 queue: a signal that comes after its timeout stays for the next wait.
 """
 
+from bisect import bisect_left
 from collections.abc import Mapping
 from datetime import UTC, datetime
-from itertools import count, takewhile
+from itertools import count
 from typing import Any, NamedTuple
 
 import msgspec
@@ -146,9 +147,15 @@ def name_and_number(entry: str) -> tuple[str, int]:
     return name, int(number)
 
 
+def count_signals_for(name: str, steps: Entries) -> int:
+    """Their numbers have no gaps."""
+    return bisect_left(range(len(steps)), True, key=lambda number: signal_entry(name, number + 1) not in steps)
+
+
 def signals_for(name: str, steps: Entries) -> list[EncodedResult]:
     """Return the stored signals of one name, the oldest first."""
-    return [steps[each] for each in takewhile(steps.__contains__, (signal_entry(name, number) for number in count(1)))]
+    prefix = signal_entry(name, "")
+    return [steps[f"{prefix}{number + 1}"] for number in range(count_signals_for(name, steps))]
 
 
 def receipt_of(entry: str, steps: Entries) -> SignalReceipt:
@@ -233,25 +240,26 @@ def is_first(signal: Signal, entry: str) -> bool:
 
 def _is_queued(signal: Signal, steps: Entries) -> bool:
     """Whether the job reads this name as a queue. Before any wait has said so, an id does."""
-    waits = begun_waits(steps)
-    if _is_renewed(signal.name, steps) or any(signal.name in wait.signals for wait in waits.values()):
+    name = signal.name
+    if signal.id is not None and BEGAN + name not in steps:
         return True
-    return signal.id is not None and signal.name not in waits
+    waits = map(StoredWait.of, [entry for key, entry in steps.items() if key.startswith(BEGAN)])
+    return any(name in wait.signals for wait in waits) or _is_renewed(name, steps)
 
 
 def _is_renewed(wait: str, steps: Entries) -> bool:
     """Whether the wait begins anew. After an operator's repeat, only a note says so until the job runs."""
-    lists = (entry.payload for name, entry in steps.items() if name.startswith(RENEWING_NOTES))
+    lists = [entry.payload for name, entry in steps.items() if name.startswith(RENEWING_NOTES)]
     noted = (note.entry for each in lists for note in msgspec.json.decode(each, type=list[_NotedEntry]))
     return RENEWED + wait in steps or RENEWED + wait in noted
 
 
 def _is_repeat(signal: Signal, steps: Entries) -> bool:
-    earlier = signals_for(signal.name, steps)
     if signal.id is None:
-        return signal.value in earlier
-    entries = (signal_entry(signal.name, number + 1) for number in range(len(earlier)))
-    return any(receipt_of(entry, steps).id == signal.id for entry in entries)
+        return signal.value in signals_for(signal.name, steps)
+    prefix, text = _receipt_entry(signal_entry(signal.name, "")), as_entry(signal.id).payload
+    receipts = [entry.payload for name, entry in steps.items() if name.startswith(prefix) and text in entry.payload]
+    return any(msgspec.json.decode(each, type=SignalReceipt).id == signal.id for each in receipts)
 
 
 def _has_timed_out(name: str, steps: Entries, now: datetime | None) -> bool:
@@ -265,13 +273,13 @@ def _has_timed_out(name: str, steps: Entries, now: datetime | None) -> bool:
 
 
 def _count_signals(steps: Entries) -> int:
-    return sum(each.startswith(SIGNAL) for each in steps)
+    return len([each for each in steps if each.startswith(SIGNAL)])
 
 
 def _types_of_queue(name: str, steps: Entries) -> list[SignalType]:
-    return [
-        wait.signals[name] for key, wait in begun_waits(steps).items() if name in wait.signals and is_open(key, steps)
-    ]
+    begun = [each.removeprefix(BEGAN) for each in steps if each.startswith(BEGAN)]
+    waits = [StoredWait.of(steps[BEGAN + key]) for key in begun if ENDED + key not in steps and is_open(key, steps)]
+    return [wait.signals[name] for wait in waits if name in wait.signals]
 
 
 def _types_of_namesake(signal: Signal, steps: Entries) -> list[SignalType]:

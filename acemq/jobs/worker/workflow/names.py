@@ -16,6 +16,8 @@ class Names:
         self._entries = entries
         self._calls = Counter[str]()
         self._taken: set[str] = set()
+        self._not_reached: list[str] | None = None
+        """The last answer. Each record that the run adds is of a name to which it has come."""
 
     def take(self, name: str, what: str) -> int:
         """Return the number of earlier calls with this name. They have failed, or the name would not be free."""
@@ -35,15 +37,21 @@ class Names:
     def go_back_to(self, reached: set[str]) -> None:
         """Forget the later names, for a function that may run again in this run."""
         self._taken &= reached
+        self._not_reached = None
         self._calls = Counter({name: self._calls[name] for name in reached})
 
     def not_reached(self) -> list[str]:
         """Return the entries of the recorded steps and waits that this run has not come to."""
-        return [
+        if self._not_reached is None:
+            self._not_reached = [
+                name for name in self._entries if name.startswith(BEGAN) or not name.startswith(PREFIX)
+            ]
+        self._not_reached = [
             name
-            for name in self._entries.keys() - self._calls.keys()
-            if not name.startswith(PREFIX) or (name.startswith(BEGAN) and name_of_wait(name) not in self._calls)
+            for name in self._not_reached
+            if name not in self._calls and not (name.startswith(BEGAN) and name_of_wait(name) in self._calls)
         ]
+        return self._not_reached
 
     def check_room(self, what: str) -> None:
         room = MAX_STEPS_PER_JOB - len(self._calls)
