@@ -9,6 +9,7 @@ import time
 from math import inf
 
 import acemq
+from tests.simulation.catching_up import DrawnCatchUps
 from tests.simulation.choosing import choose_again
 from tests.simulation.disks_and_queues import DrawnDisksAndQueues
 from tests.simulation.held_keys import DrawnHeldKeys
@@ -37,7 +38,19 @@ def main():
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
     parser.add_argument(
         "--of",
-        choices=("messages", "aws", "jobs", "workflows", "ways", "held", "same", "waits", "disks", "outages"),
+        choices=(
+            "messages",
+            "aws",
+            "jobs",
+            "workflows",
+            "ways",
+            "held",
+            "same",
+            "waits",
+            "disks",
+            "outages",
+            "catch-ups",
+        ),
         help="simulate only these (default: all in turn)",
     )
     which = parser.add_mutually_exclusive_group()
@@ -59,6 +72,8 @@ def main():
         simulations.append(DrawnWays())
     if options.of in (None, DrawnHeldKeys.name):
         simulations.append(DrawnHeldKeys())
+    if options.of in (None, DrawnCatchUps.name):
+        simulations.append(DrawnCatchUps())
     if options.of in (None, DrawnSameMessages.name):
         simulations.append(DrawnSameMessages())
     if options.of in (None, DrawnLongWaits.name):

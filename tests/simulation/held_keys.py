@@ -45,10 +45,10 @@ def simulate(seed, broker, play):
 class HeldStage:
     """The service, as a stage of the bad day."""
 
-    def __init__(self, world, ledger, *, at_most=100, shares=True, work_seconds=0, **options):
+    def __init__(self, world, ledger, *, at_most=100, shares=True, work_seconds=0, interceptors=(), **options):
         self._world, self._ledger, self._numbers = world, ledger, itertools.count()
         self._at_most, self._shares, self._work_seconds, self._options = at_most, shares, work_seconds, options
-        self._runs = []
+        self._runs, self._interceptors = [], interceptors
         self.answer_for = lambda entry: None
 
     async def send(self, entry):
@@ -74,7 +74,7 @@ class HeldStage:
             await asyncio.sleep(self._work_seconds)
             return self.answer_for(entry)
 
-        process.run = start_app(self._world, process.name, app)
+        process.run = start_app(self._world, process.name, app, interceptors=self._interceptors)
         await process.run.started()
         process.ledger = await ledger.declared()
 

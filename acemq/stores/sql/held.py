@@ -158,12 +158,14 @@ class DbHeldStore(TableStore):
         query = select(self._c.name).distinct()
         return set(map(_name, await self._run(lambda connection: connection.execute(query).scalars().all())))
 
-    async def keys(self, name: str, partitions: range | None = None) -> list[StoredKey]:
-        """Return the held keys of an ordered queue, or of some of its partitions, the oldest first."""
+    async def keys(self, name: str, partitions: range | None = None, key_hash: int | None = None) -> list[StoredKey]:
+        """Return the held keys of an ordered queue, the oldest first. The further arguments narrow the search."""
         c = self._c
         grouped = select(func.min(c.seq).label("first_seq"), func.count().label("messages")).where(self._is_of(name))
         if partitions is not None:
             grouped = grouped.where(c.partition_number.between(partitions[0], partitions[-1]))
+        if key_hash is not None:
+            grouped = grouped.where(c.key_hash == key_hash)
         firsts = grouped.group_by(c.key_hash).subquery()
         query = select(*self._facts, firsts.c.messages).join(firsts, c.seq == firsts.c.first_seq).order_by(c.seq)
         with self._engine.translate_errors(self._table):

@@ -7,7 +7,6 @@ import tracemalloc
 import uuid
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
-from itertools import groupby
 from typing import Annotated
 
 import pytest
@@ -36,12 +35,12 @@ from acemq import (
 )
 from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import KeyKind
-from acemq.core.clock import sleep
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered.held import fence, intake
 from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
+from tests.calls import Calls
 from tests.patterns.held_bank import HeldBank
 from tests.stores.places import url_for
 from tests.waiting import until, until_async
@@ -354,24 +353,27 @@ async def test_only_a_program_with_the_option_needs_the_table_and_asks_it(engine
             assert not [each for each in statements if "acemq_held" in each and "acemq_idempotency" not in each]
 
 
-async def test_a_recovered_key_keeps_its_turn_for_as_long_as_the_failing_keys_took(engine, monkeypatch):
-    monkeypatch.setattr("acemq.stores.sql.held.PAGE_MESSAGES", 2)
-    entries = [f"b{number}" for number in range(1, 21)]
-    bank = await HeldBank(engine).create(a1=FatalError("closed"), b1=FatalError("closed"))
-    async with MessageHarness(bank.app) as h:
+@pytest.mark.full
+async def test_ten_times_the_held_keys_take_at_most_twelve_times_the_calls(engine):
+    async def calls_for(count):
+        entries = [chr(0x100 + count + number) for number in range(count)]
+        bank = HeldBank(engine, at_most=count, consume={"concurrency": 4})
+        await bank.create(**{entry: FatalError("closed") for entry in entries})
+        async with MessageHarness(bank.app) as h:
+            queue = await bank.ledger.declared()
+            with Calls() as holding:
+                await bank.ledger.send_many(entries)
+                await h.run_until_idle()
+            assert len(queue.held_keys) == count
+            bank.answers.clear()
+            with Calls() as freeing:
+                queue.resume()
+                await h.run_until_idle()
+            assert (queue.held_keys, await bank.rows()) == ([], 0)
+        return holding.count, freeing.count
 
-        async def time_out():
-            await sleep(h.clock, 10)
-            raise TimeoutError
-
-        await bank.send(" ".join(["a1", *entries]))
-        await h.run_until_idle()
-        bank.runs.clear()
-        bank.answers = {"a1": time_out} | dict.fromkeys(entries, lambda: sleep(h.clock, 1))
-        (await bank.ledger.declared()).resume()
-        await h.advance(60)
-    turns = [(key, len(list(runs))) for key, runs in groupby(entry[0] for entry in bank.runs)]
-    assert turns[:4] == [("a", 1), ("b", 1), ("a", 1), ("b", 10)]  # The failed message is tried alone.
+    few, many = await calls_for(20), await calls_for(200)
+    assert (many[0] <= 12 * few[0], many[1] <= 12 * few[1]) == (True, True), (few, many)
 
 
 @pytest.mark.parametrize(

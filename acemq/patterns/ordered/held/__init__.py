@@ -11,9 +11,10 @@ A message is acknowledged after its row is committed (`intake.py`), and only the
 the rows of a key are in order. A crash or a frozen process can add a second row for a message. That is harmless, as is
 a duplicate in the broker: it comes later than the first, and meets the claim or the refusal.
 
-The owner of a partition runs the rows of each key in their order, beside the messages of the broker (`worker.py`). They
-do not pass through the broker again, where they could wait behind a halt that only they can end. What the owner has in
-memory (`registry.py`) serves its timers and the operator. A new owner reads the table, and needs no hand-over.
+The owner of a partition runs the rows of each key in their order, beside the messages of the broker (`worker.py`,
+`turns.py`). They do not pass through the broker again, where they could wait behind a halt that only they can end. What
+the owner has in memory (`registry.py`) serves its timers and the operator. A new owner reads the table, and needs no
+hand-over.
 
 A build without the option does not ask the table for each message, so it must not serve held keys (`fence.py`).
 """
