@@ -250,8 +250,7 @@ class Checks:
             async with asyncio.timeout(within.total_seconds()):
                 depths = [await self._depths.of(queue) for queue in consumer.queues]
         except AcemqError, TimeoutError:
-            # A depth that fails or is late tells nothing new. The part of the connection reports a silent broker.
-            return 0.0 if since is None else now - since
+            return 0.0  # The depth is unknown. The part of the connection reports a broker that fails or is silent.
         if not any(depth.ready for depth in depths if depth is not None) or consumer.in_flight or consumer.held:
             self._waiting_since.pop(consumer, None)
             return 0.0
