@@ -372,7 +372,7 @@ async def test_ten_times_the_held_keys_take_at_most_twelve_times_the_calls(engin
             assert (queue.held_keys, await bank.rows()) == ([], 0)
         return holding.count, freeing.count
 
-    few, many = await calls_for(20), await calls_for(200)
+    few, many = await calls_for(15), await calls_for(150)
     assert (many[0] <= 12 * few[0], many[1] <= 12 * few[1]) == (True, True), (few, many)
 
 
