@@ -20,7 +20,8 @@ on_postgresql = pytest.mark.parametrize("url", ["postgresql", "postgresql+psycop
 
 @pytest.fixture(params=["postgresql", "mariadb"])
 def url(request):
-    return changed(new_database(request, request.param.partition("+")[0]), drivername=request.param)
+    url = new_database(request, request.param.partition("+")[0])
+    return url if request.param == "mariadb" else changed(url, drivername=request.param)  # MySQL may stand in.
 
 
 @pytest.fixture
