@@ -11,6 +11,10 @@ _PACKAGE = os.path.dirname(acemq.__file__) + os.sep
 class Calls:
     """Counts within its block, in the current thread. Each step of a generator or a coroutine counts, too."""
 
+    def __init__(self, *parts):
+        """`parts`: count only in the files whose paths within the package begin with one of these."""
+        self._paths = tuple(_PACKAGE + each for each in parts or ("",))
+
     def __enter__(self):
         self.count = 0
         sys.setprofile(self._note)
@@ -20,5 +24,5 @@ class Calls:
         sys.setprofile(None)
 
     def _note(self, frame, event, _):
-        if event == "call" and frame.f_code.co_filename.startswith(_PACKAGE):
+        if event == "call" and frame.f_code.co_filename.startswith(self._paths):
             self.count += 1

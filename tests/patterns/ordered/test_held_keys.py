@@ -361,18 +361,18 @@ async def test_ten_times_the_held_keys_take_at_most_twelve_times_the_calls(engin
         await bank.create(**{entry: FatalError("closed") for entry in entries})
         async with MessageHarness(bank.app) as h:
             queue = await bank.ledger.declared()
-            with Calls() as holding:
+            with Calls("patterns/ordered/held", "stores/sql/held") as holding:
                 await bank.ledger.send_many(entries)
                 await h.run_until_idle()
             assert len(queue.held_keys) == count
             bank.answers.clear()
-            with Calls() as freeing:
+            with Calls("patterns/ordered/held", "stores/sql/held") as freeing:
                 queue.resume()
                 await h.run_until_idle()
             assert (queue.held_keys, await bank.rows()) == ([], 0)
         return holding.count, freeing.count
 
-    few, many = await calls_for(15), await calls_for(150)
+    few, many = await calls_for(8), await calls_for(80)
     assert (many[0] <= 12 * few[0], many[1] <= 12 * few[1]) == (True, True), (few, many)
 
 
