@@ -31,11 +31,11 @@ def module(snippet, clients):
 
 
 @pytest.mark.parametrize("crashes", [False, True])
-async def test_a_document_is_saved_without_its_dead_page(module, clients, capsys, crashes):
+async def test_a_document_is_saved_with_a_gap_for_its_dead_page(module, clients, capsys, crashes):
     async with JobsHarness(module.jobs, crashes=crashes) as h:
         handle = await module.translate.enqueue("acme", ["a", "bad", "busy"])
         await asyncio.gather(module.follow(handle.id), h.run(handle))
-    assert clients.calls[-1] == ("save", "acme", ["A", "BUSY"])
+    assert clients.calls[-1] == ("save", "acme", ["A", None, "BUSY"])
     assert capsys.readouterr().out.endswith("succeeded: 2 of 3\n")
 
 

@@ -189,7 +189,7 @@ async def _describe_holds(jobs: Jobs, queue: QueueView, now: datetime) -> str:
     largest = f", such as {', '.join(named[:MAX_NAMED_GROUPS])}" if named else ""
     return (
         f"The group rate of job queue {queue.name} holds {counted(queue.held_groups, 'group')}{largest}; "
-        f"`acemq jobs groups {queue.name}` lists the largest."
+        f"`acemq jobs groups {queue.name}` lists the largest of those that have jobs."
     )
 
 

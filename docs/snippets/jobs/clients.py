@@ -77,7 +77,7 @@ class Crawler:
 
 
 class Library:
-    async def save(self, tenant: str, texts: list[str]) -> None:
+    async def save(self, tenant: str, texts: list[str | None]) -> None:
         calls.append(("save", tenant, texts))
 
     async def is_valid(self, row_id: int) -> bool:

@@ -3,7 +3,7 @@ from datetime import timedelta
 import httpx
 from clients import library
 
-from acemq import ThrottledError
+from acemq import RetryPolicy, ThrottledError
 from acemq.jobs import JobContext, Jobs, Rate
 
 jobs = Jobs("sqlite:///jobs.db")
@@ -20,6 +20,7 @@ def tokens(page: str) -> int:
     "model.ask.v1",
     queue="model",
     keep_result=DAY,
+    retry=RetryPolicy.fixed(20, delay=30),  # Each 429 uses an attempt.
     retry_after_crash=True,
     rate=Rate(800_000, per=60),
     group_rate=Rate(50_000, per=60),
@@ -42,7 +43,7 @@ async def translate(job: JobContext, tenant: str, pages: list[str]) -> None:
     outcomes = await job.wait_for_jobs(
         "pages", children, return_exceptions=True
     )
-    texts = [each for each in outcomes if isinstance(each, str)]
+    texts = [each if isinstance(each, str) else None for each in outcomes]
     await job.step("save", library.save, tenant, texts)
 
 

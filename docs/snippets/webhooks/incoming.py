@@ -4,7 +4,7 @@ from datetime import timedelta
 from typing import Annotated
 
 from fastapi import FastAPI, Header, HTTPException, Request
-from pydantic import BaseModel
+from pydantic import BaseModel, ValidationError
 
 from acemq.jobs import Dedupe, Jobs
 
@@ -30,6 +30,9 @@ async def receive(
     expected = hmac.new(SECRET, body, "sha256").hexdigest()
     if not hmac.compare_digest(x_signature.encode(), expected.encode()):
         raise HTTPException(401)
-    payment = Payment.model_validate_json(body)
+    try:
+        payment = Payment.model_validate_json(body)
+    except ValidationError:
+        raise HTTPException(422) from None
     once = Dedupe(payment.id, until=timedelta(days=7))
     await book.options(dedupe=once).enqueue(payment)

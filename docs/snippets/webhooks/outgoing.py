@@ -83,8 +83,13 @@ async def set_enabled(endpoint_id: int, is_enabled: bool) -> None:
 # [history]
 async def history(endpoint_id: int) -> list[JobRecord]:
     match = JobFilter(lock=f"endpoint:{endpoint_id}")
-    pages = [await jobs.read.page(place, match) for place in Place]
-    found = {job.id: job for page in pages for job in page.rows}
+    found: dict[str, JobRecord] = {}
+    for place in Place:
+        page = await jobs.read.page(place, match)
+        found |= {job.id: job for job in page.rows}
+        while page.next is not None:
+            page = await jobs.read.page(place, match, after=page.next)
+            found |= {job.id: job for job in page.rows}
     return sorted(found.values(), key=lambda job: job.created_at, reverse=True)
 
 
