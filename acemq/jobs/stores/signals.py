@@ -128,11 +128,6 @@ def is_progress(name: str) -> bool:
     return not name.startswith((VERSION, ENQUEUED, RENEWED, NOTES))
 
 
-def is_step_or_wait(name: str) -> bool:
-    """Whether an entry is the result of a step, or the beginning of a wait."""
-    return name.startswith(BEGAN) or not name.startswith(PREFIX)
-
-
 def as_entry(value: object) -> EncodedResult:
     return EncodedResult(msgspec.json.encode(value).decode(), "application/json")
 

@@ -100,3 +100,22 @@ async def test_the_last_report_stays_after_the_success(world, jobs, start):
 
     await world.result(handle := await start(handler))
     assert await jobs.read.progress(handle.id) == Progress(100, "approved")
+
+
+@pytest.mark.virtual_time
+async def test_a_retry_reports_the_work_that_it_repeats_before_and_between_recorded_steps():
+    jobs = Jobs("memory://")
+
+    @jobs.task("import", retry=RetryPolicy.fixed(2, 1))
+    async def handler(job: JobContext) -> None:
+        for percent in (10, 50):
+            job.progress(percent + job.attempt)
+            await asyncio.sleep(3)
+            await job.step(f"part {percent}", asyncio.sleep, 0)
+        if job.attempt == 1:
+            raise ConnectionError
+
+    async with jobs, jobs.work("default"):
+        handle = await handler.enqueue()
+        seen = [update.percent async for update in handle.watch()]
+    assert {11, 51, 12, 52} <= set(seen)

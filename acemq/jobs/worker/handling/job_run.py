@@ -27,7 +27,8 @@ from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
 from acemq.engine.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic
 from acemq.errors import FatalError, LeaseLostError, StoreError
-from acemq.jobs.stores.signals import is_progress, is_step_or_wait
+from acemq.jobs.formats.notes import last_progress
+from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
 from acemq.jobs.tasks.store_calls import try_again
@@ -535,11 +536,11 @@ class JobRun:
 
     @property
     def is_replaying(self) -> bool:
-        """Whether the handler may still be on its way to its last record. Its reports of progress are old then."""
+        """Whether the handler may still be on its way to its last suspension. Its reports of progress are old then."""
         if self.workflow is not None and self.workflow.turns.has_begun:
-            return not self.workflow.turns.replay.is_complete
+            return self.workflow.turns.replay.is_before_suspension
         if self.first_entries:
-            return not self.task.defaults.is_saga and any(map(is_step_or_wait, self.first_entries))
+            return not self.task.defaults.is_saga and last_progress(self.first_entries) is not None
         return self.workflow is not None and not self.workflow.journal.is_read
 
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None:

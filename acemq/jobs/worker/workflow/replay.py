@@ -62,6 +62,8 @@ class HandlerReplay:
         waits = begun_waits(journal.entries)
         recorded = {BEGAN + name_of_wait(key) for key, wait in waits.items() if wait.saga_step == journal.saga_step}
         recorded.update(note.name for note in notes if note.kind == "retry")
+        self._suspensions = frozenset(recorded)
+        """The recorded waits, and the steps that have waited for a retry."""
         if not is_saga:  # A result does not say to which step of its saga it belongs.
             recorded.update(name for name in journal.entries if not name.startswith(PREFIX))
         self._unreached = recorded - excused.keys()
@@ -72,6 +74,10 @@ class HandlerReplay:
     @property
     def is_complete(self) -> bool:
         return self.is_lenient or not (self.has_notes_left or self._unreached)
+
+    @property
+    def is_before_suspension(self) -> bool:
+        return not (self.is_lenient or self._unreached.isdisjoint(self._suspensions))
 
     @property
     def has_notes_left(self) -> bool:
@@ -95,9 +101,7 @@ class HandlerReplay:
         return not self.missing() and all(note.visit != call.visit for note in self._journal.notes(call.name, "called"))
 
     def may_have_suspended_at(self, call: WorkflowCall) -> bool:
-        """Whether the run comes to a recorded wait, or to a step that has waited for a retry."""
-        is_recorded = call.name in self._unreached
-        return is_recorded and (call.name.startswith(BEGAN) or bool(self._journal.notes(call.name, "retry")))
+        return call.name in self._unreached and call.name in self._suspensions
 
     def add_call(self, call: WorkflowCall, *, needs_note: bool) -> None:
         event: _Event = ("call", call.name, call.visit)
