@@ -26,7 +26,7 @@ from acemq.jobs.limits import check_all, check_choice, check_job_name, check_spa
 from acemq.jobs.schedules.planning import cron_of, first_shared_occurrence
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
-from acemq.jobs.tasks.enqueueing import check_capabilities
+from acemq.jobs.tasks.enqueueing import check_capabilities, check_cost
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.values.schedules import (
@@ -67,6 +67,7 @@ class DeclaredSchedules:
         if given := [name for name in _OPTIONS_OF_ONE_JOB if getattr(call.options, name)]:
             raise ConfigurationError(f"{given[0]}= is for a single job; leave it out in the call of a schedule")
         job = call.job("", {})
+        check_cost(job, self._runtime)
         limit = self._runtime.limits.payload
         if not is_deferred(self._runtime.own_store):  # That is the SQL store of an App, which has each capability.
             check_capabilities(job, self._runtime)

@@ -43,7 +43,7 @@ from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
-from acemq.jobs.values.costs import COST_HEADER
+from acemq.jobs.values.costs import COST_HEADER, cost_of, largest_cost, own_group_rate
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 type HeaderSource = Callable[[], Mapping[str, str | None]]
@@ -317,6 +317,7 @@ class Enqueuer:
             around = common
             if job.headers is not headers or job.dedupe is not None:
                 check_capabilities(job, self.runtime)
+                check_cost(job, self.runtime)
                 around = _size_of(job.headers)
             # A character has at most four bytes, so that most need no count.
             if len(job.payload) * 4 + around > most and (size := len(job.payload.encode()) + around) > most:
@@ -385,6 +386,25 @@ def check_capabilities(job: NewJob, runtime: JobRuntime) -> None:
         raise CapabilityError(f"the {store.name} job store", "groups", "group=")
     if (job.task in runtime.group_rates or COST_HEADER in job.headers) and not store.capabilities.group_rates:
         raise CapabilityError(f"the {store.name} job store", "group_rates", "group_rate= or cost=")
+
+
+def check_cost(job: NewJob, runtime: JobRuntime) -> None:
+    """It is not a check of `task.call`, which a workflow repeats in each replay, perhaps under a lower rate."""
+    if (cost := cost_of(job.headers)) == 1:
+        return
+    of_task = runtime.rates.get(job.task)
+    rates = {
+        "group_rate": own_group_rate(job.headers) or runtime.group_rates.get(job.task),
+        "rate": of_task and of_task.rate,
+    }
+    for option, rate in rates.items():
+        if rate is not None and cost > (most := largest_cost(rate)):
+            raise JobRefusedError(
+                "cost",
+                cost,
+                f"would use up the {option} of task {job.task!r}, {rate}, for more than a day; "
+                f"give at most {most:,}, or divide the work among several jobs",
+            )
 
 
 def _size_of(headers: Mapping[str, str]) -> int:

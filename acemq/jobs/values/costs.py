@@ -8,13 +8,15 @@ import msgspec
 
 from acemq.errors import ConfigurationError
 from acemq.jobs.values.job import GROUP_HEADER
-from acemq.jobs.values.limits import LONGEST_PERIOD, MAX_RATE, Rate
+from acemq.jobs.values.limits import MAX_RATE, Rate
 
 COST_HEADER = "acemq-cost"
 GROUP_RATE_HEADER = "acemq-group-rate"
 """Replaces the `group_rate` of the task. `1000/60.0` is a rate of 1,000 in 60 seconds."""
 ENDED_HOLD_KEPT = timedelta(hours=1)
 """A store remembers the hold of a group so long after its end, because the lag of its jobs counts from there."""
+LONGEST_EXCESS = timedelta(days=1)
+"""No operator can end a hold. So one job takes at most so long of a rate, or one period if that is longer."""
 
 
 class GroupLimit(msgspec.Struct, frozen=True):
@@ -56,9 +58,17 @@ def group_limit_of(headers: Mapping[str, str], of_task: Rate | None) -> GroupLim
     return GroupLimit(group, own_group_rate(headers) or of_task)
 
 
+def largest_cost(rate: Rate) -> int:
+    return rate.starts * max(LONGEST_EXCESS, rate.per) // rate.per
+
+
 def time_for_excess(rate: Rate, excess: int) -> timedelta:
-    """Return how much longer a rate holds its jobs, after the last one has cost so much more than was left."""
-    return timedelta(seconds=min(rate.per.total_seconds() * excess / rate.starts, LONGEST_PERIOD.total_seconds()))
+    """Return how much longer a rate holds its jobs, after the last one has cost so much more than was left.
+
+    It is at most a day or one period. The program that has enqueued the job may have declared a higher rate, or none.
+    """
+    longest = max(LONGEST_EXCESS, rate.per)
+    return timedelta(seconds=min(rate.per.total_seconds() * excess / rate.starts, longest.total_seconds()))
 
 
 @lru_cache(maxsize=256)

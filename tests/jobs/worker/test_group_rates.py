@@ -147,6 +147,26 @@ async def test_bad_rates_and_costs_are_refused_and_nothing_is_stored(sim):
     assert (await sim.jobs.read.count(Place.ACTIVE)).value == 0
 
 
+@pytest.mark.parametrize("option", ["rate", "group_rate"])
+@pytest.mark.parametrize(("rate", "most"), [(THOUSAND, 1_440_000), (Rate(1_000, per=720 * HOUR), 1_000)])
+async def test_a_cost_that_would_hold_the_others_for_more_than_a_day_is_refused(sim, option, rate, most):
+    task = sim.jobs.task("ask", **{option: rate})(nothing).options(group="a")
+    calls = [task.options(cost=cost).call() for cost in (most, most + 1)]
+    with pytest.raises(JobRefusedError, match=f"the {option} of task 'ask'.* at most {most:,}"):
+        await sim.jobs.enqueue_many(calls)
+    with pytest.raises(JobRefusedError, match="for more than a day"):
+        sim.jobs.schedule("nightly", "0 2 * * *", calls[1])
+    await sim.jobs.enqueue_many(calls[:1])
+    assert (await sim.jobs.read.count(Place.ACTIVE)).value == 1
+
+
+async def test_the_plan_of_a_call_decides_on_its_largest_cost(sim):
+    task = sim.jobs.task("ask", group_rate=THOUSAND)(nothing).options(group="a")
+    await task.options(cost=2_880_000, group_rate=Rate(2_000, per=60)).enqueue()
+    with pytest.raises(JobRefusedError, match="at most 1,440,"):
+        await task.options(cost=1_441, group_rate=Rate(1, per=60)).enqueue()
+
+
 async def test_a_store_without_the_capability_refuses_both_options_and_keeps_its_groups(sim):
     sim.link.capabilities = replace(sim.store.capabilities, group_rates=False)
     limited = sim.jobs.task("limited", group_rate=THOUSAND)(nothing)

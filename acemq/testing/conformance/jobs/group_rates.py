@@ -96,6 +96,7 @@ class GroupRateScenarios(JobStoreHooks):
                 ((300, 300, 300, 5_000), 900, 62, 72),
                 ((), 5_000, 300, 372),
                 ((1, 999, 1), 1_000, 60, 432),
+                ((2_000_000_000, 1), 2_000_000_001, 86_460, 86_892),  # An excess counts for at most a day.
             ):
                 await _add(bench, "a", *costs, queue=queue)
                 assert await _run(bench, limits, queues=queue) == {"a": started}

@@ -4,7 +4,7 @@
 local windows, group_windows
 do
   local MAX_OLD_STARTS_PER_STEP = 1000
-  local LONGEST_PERIOD = 366 * 24 * 60 * MINUTE -- as in `acemq.jobs.values.limits`
+  local LONGEST_EXCESS = 24 * 60 * MINUTE -- as in `acemq.jobs.values.costs`
 
   local Window = {}
   Window.__index = Window
@@ -80,7 +80,7 @@ do
     self.starts:add(stamp[now] .. stamp[record.serial + 1])
     record.serial, record.per, record.excess, self.added = record.serial + cost, rate.per, nil, self.added + cost
     if excess > 0 then
-      local longer = math.floor(min(rate.per * excess / rate.starts, LONGEST_PERIOD) + 0.5)
+      local longer = math.floor(min(rate.per * excess / rate.starts, max(LONGEST_EXCESS, rate.per)) + 0.5)
       record.excess = { starts = rate.starts, ends = self:next_start(rate) + longer }
     end
     record.held_until = self:next_start(rate) or record.held_until
