@@ -4,14 +4,15 @@ import msgspec
 
 from acemq.core.retry import RetryPolicy
 from acemq.jobs.formats.saga_log import is_saga
-from acemq.jobs.limits import PRIORITIES
+from acemq.jobs.limits import NOTE_LIMIT, PRIORITIES, cut
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.stores.signals import CANCEL_TASK
-from acemq.jobs.values import Actor, CancelResult, JobRecord, NewJob, Requeue
+from acemq.jobs.values import Actor, CancelResult, DeadReason, JobRecord, NewJob, Requeue
 
 CANCEL_RETRY = RetryPolicy.exponential(1_000, first=1, ceiling=60)
 """Only the store can fail such a job, and the children would run on without it."""
+CHILDREN_FIRST = "requeue its cancelled children first, and then this job"
 
 
 async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
@@ -44,3 +45,13 @@ def job_for_children(parent: JobRecord, actor: Actor, note: str, *, id: str, que
         after=after,
         after_end=bool(after),
     )
+
+
+def note_for_children(parent_id: str, note: str) -> str:
+    """The note names the parent, because a store writes it together with the cancel, and clears it at a requeue."""
+    mark = f"with its parent {parent_id}"
+    return f"{mark}: {cut(note, NOTE_LIMIT - len(mark) - 2)}" if note else mark
+
+
+def is_cancelled_with(parent_id: str, job: JobRecord) -> bool:
+    return job.reason is DeadReason.CANCELLED and (job.cancel_note or "").startswith(note_for_children(parent_id, ""))

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, EncryptedCodec, JsonCodec, Keyring, Saga
+from acemq import ConfigurationError, EncryptedCodec, FatalError, JsonCodec, Keyring, Saga
 from acemq.core.clock import sleep
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, JobContext, JobFilter, Jobs, Place, Until, current_job
 from acemq.jobs.stores.signals import CANCEL_TASK
@@ -13,7 +13,7 @@ from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, new_database
 from tests.jobs.workflows.kills import open_world
 
-HOUR, DAY = timedelta(hours=1), timedelta(days=1)
+MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 
 
 def family(jobs, do):
@@ -38,9 +38,50 @@ async def test_all_depths_are_cancelled_and_other_workflows_go_on(request, kind)
         await world.advance(HOUR)
         assert await withdrawn.cancel(by="amy", note="mistake", children=True) is CancelResult.DONE
         await world.run(kept)
-        dead = [(job.reason, job.cancel_requested_by, job.cancel_note) for job in (await jobs.dead.page()).rows]
+        dead = [(job.reason, job.cancel_requested_by, job.cancel_note[-7:]) for job in (await jobs.dead.page()).rows]
         assert (sorted(world.calls), dead) == (["b1", "b2"], [("cancelled", "amy", "mistake")] * 7)
         assert not (await jobs.read.page(Place.ACTIVE)).rows
+
+
+@pytest.mark.parametrize("kind", ["memory", *DATABASES, "redis"])
+@pytest.mark.parametrize("returns_exceptions", [True, False])
+async def test_a_requeued_workflow_does_not_go_on_without_the_children_of_its_cancel(request, kind, returns_exceptions):
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        jobs = world.jobs
+
+        @jobs.task("page", keep_result=DAY)
+        async def page(number: int) -> int:
+            if number == 1:
+                raise FatalError("unreadable")
+            return number
+
+        @jobs.task("document", keep_result=DAY)
+        async def document(job: JobContext) -> list[int]:
+            calls = [page.options(delay=DAY * (each > 1)).call(each) for each in range(5)]
+            children = await job.step("start", jobs.enqueue_many, calls)
+            try:
+                outcomes = await job.wait_for_jobs("pages", children, return_exceptions=returns_exceptions)
+            except Exception:
+                return []
+            return [each for each in outcomes if isinstance(each, int)]
+
+        handle = await document.enqueue()
+        await world.advance(MINUTE)
+        *_, withdrawn, first, second = (each.job_id for each in await jobs.read.timeline(handle.id) if each.job_id)
+        await jobs.cancel(withdrawn, by="ben")  # A child's own cancel stays an outcome.
+        await handle.cancel(by="amy", note="x" * 255, children=True)
+        await world.advance(MINUTE)
+        for left in ([first, second], [second]):
+            await jobs.dead.requeue(handle.id, by="amy")
+            await world.advance(MINUTE)
+            job = await handle.get()
+            assert (job.state, job.reason) == ("dead", "fatal")
+            assert job.last_error.endswith(f"children first, and then this job: {' '.join(left)}")
+            await jobs.dead.requeue(left[0], by="amy", delay=MINUTE / 2)
+        await jobs.dead.requeue(handle.id, by="amy")
+        await world.advance(MINUTE)
+        assert (await handle.get()).state == "succeeded"
+        assert await world.result(handle) == ([0, 3, 4] if returns_exceptions else [])
 
 
 async def test_without_the_option_the_children_go_on(world, jobs):

@@ -13,7 +13,7 @@ from acemq.jobs.limits import TIMEOUT
 from acemq.jobs.stores import BatchCanceller
 from acemq.jobs.stores.signals import CANCEL_TASK, PREFIX
 from acemq.jobs.tasks.arguments import Arguments
-from acemq.jobs.tasks.cancels import CANCEL_RETRY, cancel_now, job_for_children
+from acemq.jobs.tasks.cancels import CANCEL_RETRY, cancel_now, job_for_children, note_for_children
 from acemq.jobs.tasks.child_records import enqueued_by, enqueued_ids, unpack_handles
 from acemq.jobs.tasks.context import JobContext, current_job
 from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
@@ -35,17 +35,18 @@ class ChildCancels:
     async def cancel(self, job_id: str, actor: Actor, note: str) -> None:
         if (parent := await self._worker.store.get(job_id)) is not None:
             for ids in batched(await self._children_of(parent), MAX_CALLS_AT_ONCE, strict=False):
-                await self._cancel_some(ids, current_job(), actor, note)
+                await self._cancel_some(ids, job_id, current_job(), actor, note)
 
-    async def _cancel_some(self, ids: Sequence[str], own: JobContext, actor: Actor, note: str) -> None:
+    async def _cancel_some(self, ids: Sequence[str], parent_id: str, own: JobContext, actor: Actor, note: str) -> None:
         store = self._worker.store
+        why = note_for_children(parent_id, note)
         # Another workflow may have got a child with a dedupe key as its own.
         children = [job for job in await self._read(ids) if job.dedupe_key is None]
         unfinished = [job.id for job in children if job.finished_at is None]
         if unfinished and implements(store, BatchCanceller):
-            cancelled = set(await store.cancel_unstarted(unfinished, actor, note))
+            cancelled = set(await store.cancel_unstarted(unfinished, actor, why))
             unfinished = [job_id for job_id in unfinished if job_id not in cancelled]
-        await side_by_side(lambda each: cancel_now(store, each, actor, note), unfinished, most=MAX_HEAVY_CALLS_AT_ONCE)
+        await side_by_side(lambda each: cancel_now(store, each, actor, why), unfinished, most=MAX_HEAVY_CALLS_AT_ONCE)
         # A child may have run between the first read and its cancel.
         children = [*(job for job in children if job.finished_at), *await self._read(unfinished)]
         are_parents = await side_by_side(self._may_have_children, children, most=MAX_HEAVY_CALLS_AT_ONCE)

@@ -18,8 +18,9 @@ from acemq.errors import (
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
-from acemq.jobs.stores import SignalReceiver
+from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.signals import WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
+from acemq.jobs.tasks.cancels import CHILDREN_FIRST, is_cancelled_with
 from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
 from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, with_handles
 from acemq.jobs.tasks.context import WaitRequest
@@ -27,11 +28,13 @@ from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.tasks.results import ResultCodec
 from acemq.jobs.tasks.task import Task, TaskOptions
-from acemq.jobs.values import JobRecord, Signal
+from acemq.jobs.values import JobRecord, JobState, Signal
 from acemq.jobs.worker.workflow.child_results import NO_RESULT, SHORTEST_INTERVAL, ChildResults
 from acemq.jobs.worker.workflow.journal import Journal
 lazy from acemq.jobs.worker.context import WorkerContext
 lazy from acemq.jobs.worker.handling.job_run import JobRun
+
+MAX_NAMED_CHILDREN = 10
 
 
 class AwaitedJobs:
@@ -71,6 +74,14 @@ class AwaitedJobs:
             self.end = None
         elif not children.dead:
             self.end = WaitEnd()
+        elif cancelled := [job.id for job in children.dead if is_cancelled_with(self._journal.job.id, job)]:
+            # As outcomes, they would let a requeued workflow go on for good with a part of its results.
+            more = len(cancelled) - MAX_NAMED_CHILDREN
+            raise FatalError(
+                f"wait {self._wait!r}: the cancel of this job has also cancelled {len(cancelled):,} of its children; "
+                f"{CHILDREN_FIRST}: {' '.join(cancelled[:MAX_NAMED_CHILDREN])}"
+                + (f" and {more:,} more, which its timeline lists" if more > 0 else "")
+            )
         elif self._returns_exceptions:
             self.end = WaitEnd(deaths=await self._record_deaths())
         else:
@@ -107,6 +118,10 @@ class AwaitedJobs:
         """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
         parent = self._run.job
         job_id = wake_job_id(parent.job.id, parent.created_at, self._wait, self._wakes)
+        if parent.is_requeued and (earlier := await self._get(job_id)) and earlier.state is not JobState.PENDING:
+            # It has run while this job was dead, and its id is used up. Its signal starts a run that asks for the next.
+            await self._journal.ask(lambda store: _send_wake(store, parent.job.id, self._signal, self._wakes))
+            return self._signal
         task = self._worker.built_in_tasks[WAKE_TASK].options(queue=parent.queue, priority=parent.priority)
         job = task.call(parent.job.id, self._signal, self._wakes).job(job_id, {})
         job = replace(job, after=tuple(self.children.left), after_end=True)
@@ -146,12 +161,14 @@ def _death_of(job: JobRecord) -> tuple[str, str, str]:
     return job.id, str(job.reason), error_line(job.error_type, job.last_error)
 
 
+async def _send_wake(store: JobStore, job_id: str, signal: str, number: int) -> None:
+    with suppress(NotWaitingError, JobRefusedError):  # The job has ended, or looks by itself after its interval.
+        await cast("SignalReceiver", store).signal(Signal(job_id=job_id, name=signal, value=as_entry(number)))
+
+
 def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
     async def wake(job_id: str, signal: str, number: int) -> None:
-        with suppress(NotWaitingError, JobRefusedError):  # The job has ended, or looks by itself after its interval.
-            await cast("SignalReceiver", worker.store).signal(
-                Signal(job_id=job_id, name=signal, value=as_entry(number))
-            )
+        await _send_wake(worker.store, job_id, signal, number)
 
     options = TaskOptions(
         queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
