@@ -15,6 +15,7 @@ from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
 from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
+from acemq.ops.jobs.workflows import unfinished_children
 from acemq.ops.processes.partition_load import busiest_key, handler_time
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
 
@@ -62,6 +63,7 @@ cast("dict[str, object]", _templates.filters).update(
     sentence=formats.sentence,
     short_id=formats.short_id,
     span=formats.span,
+    unfinished_children=unfinished_children,
     with_code=formats.with_code,
 )
 

@@ -68,6 +68,11 @@ ROUTES = (
 )
 
 
+def has_page(path: str) -> bool:
+    """A form is sent to its own address. An act that is only a button has no page."""
+    return any(route.method == "GET" and re.fullmatch(route.pattern, path, re.DOTALL) for route in ROUTES)
+
+
 def route_of(method: str, path: str) -> tuple[DeckRoute, list[str]]:
     """Return the route and its arguments."""
     found = [(route, match) for route in ROUTES if (match := re.fullmatch(route.pattern, path, re.DOTALL))]

@@ -17,6 +17,7 @@ from acemq.core.clock import SYSTEM, Clock, sleep
 from acemq.deck.access import OWN_SESSION, Operator, log, read_form, read_query
 from acemq.deck.addresses import path_of
 from acemq.deck.responses import STATIC_FILES, redirect, render
+from acemq.deck.routes import has_page
 from acemq.errors import ConfigurationError
 
 SESSION = timedelta(hours=8)
@@ -93,7 +94,8 @@ class TokenGate:
         if path in STATIC_FILES or await self.operator_of(request):
             return None
         if self._asks:
-            return self._form(request, {"next": here if request.method == "GET" and path != f"/{SIGN_IN}" else ""})
+            returns = path != f"/{SIGN_IN}" if request.method == "GET" else has_page(path)
+            return self._form(request, {"next": here if returns else ""})
         return self._closed(request, "Open the link that the command acemq deck has printed.")
 
     async def _sign_in_by_link(self, request: Request, token: str, to: str) -> Response:

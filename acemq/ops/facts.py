@@ -88,6 +88,8 @@ def job_facts(details: JobDetails) -> Facts:
     last_end = next((each for each in reversed(details.history) if each.kind in ("snoozed", "retried")), None)
     note = last_end.detail if is_put_off and last_end and last_end.kind == "snoozed" else None
     headers = {name: value for name, value in job.headers.items() if not is_reserved(name)}
+    # A suspended job without a timeout is due in ten years, and a cancelled one keeps the time that it had.
+    has_due_time = job.view is not JobView.SUSPENDED and (job.finished_at is None or job.due_at <= job.finished_at)
     facts: Facts = [
         ("task", job.task),
         ("queue", job.queue),
@@ -95,7 +97,7 @@ def job_facts(details: JobDetails) -> Facts:
         ("next step", details.next_step),
         *(fact for each in details.waits for fact in _wait_facts(each)),
         ("note", note or None),
-        ("due", None if job.view is JobView.SUSPENDED else job.due_at),  # without a timeout, it is in ten years
+        ("due", job.due_at if has_due_time else None),
         ("expires", None if job.requeued_by else expiry_of(job.headers, job.scheduled_for or job.created_at)),
         ("timeout", timeout_of(job.headers)),
         ("held until", job.until if job.view is JobView.HELD else None),

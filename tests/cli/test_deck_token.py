@@ -148,3 +148,13 @@ async def test_a_cookie_is_refused_with_another_role_and_after_its_sign_out(cloc
         await amy.post("/sign-out", headers=OWN_PAGE)
         assert (len(amy.cookies), (await amy.get("/", headers=cookie)).status_code) == (0, 403)
         assert (await amy.get(f"/?token={TOKEN}", follow_redirects=True)).json() == ["amy", "view"]
+
+
+@pytest.mark.parametrize(
+    ("act", "to", "advice"),
+    [("edit-job", "acts/edit-job?job=7", "fill in the form again"), ("run-now", "", "repeat the action")],
+)
+async def test_the_sign_in_after_a_sent_form_returns_to_that_form(clock, act, to, advice):
+    async with browser(clock, asks=True, headers=OWN_PAGE) as amy:
+        page = (await amy.post(f"/acts/{act}?job=7")).text
+        assert (f'name="next" value="{to}"' in page, advice in page) == (True, True)

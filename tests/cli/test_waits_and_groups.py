@@ -51,7 +51,7 @@ async def test_a_suspended_job_says_what_it_waits_for_and_needs_no_attention(job
     assert "suspended" in await said("ls")
     assert "note waits for signal 'approval'" in shown
     assert "group acme" in shown
-    assert "timeline 1 wait waiting" in shown
+    assert "timeline 1 wait open" in shown
     for text in (shown, explained):
         assert "signal 'approval' of type Approval" in text
         assert "since" in text

@@ -50,6 +50,7 @@ def forms_of(shop):
         "signal": ({"job": shop.pending, "name": "approval", "value": "true"}, "signal"),
         "run-now": ({"job": shop.pending}, "edit"),
         "cancel-job": ({"job": shop.pending}, "cancel"),
+        "cancel-children": ({"job": shop.pending, "shown": 0, "confirm": "cancel 0"}, "cancel"),
         "reveal": ({"job": shop.dead[0]}, "reveal"),
         "repeat-step": ({"job": shop.dead[-1], "step-ship": "on"}, "requeue"),
         "correct-message": ({"source": "orders.dlq", "id": "m-0", "body": '"card 4242"'}, "correct_message"),

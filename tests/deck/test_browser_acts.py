@@ -110,6 +110,9 @@ async def test_each_form_that_is_reached_by_back_keeps_the_change_of_a_colleague
         assert (await ben.press(await ben.open(f"acts/{act}"), button, **{field: theirs})).status == 200
         await until_dead(calm_shop, 1)
         await page.go_back()
+        await expect(page.get_by_role("status")).to_contain_text("has changed since you opened the form")
+        if field != "cap":
+            await expect(page.locator(f"#{field}")).to_have_value(mine)
         await page.get_by_role("button", name=button).click()
         await expect(page.get_by_role("alert")).to_contain_text("Nothing was saved")
         await expect(page.get_by_role("group", name="Present value")).to_contain_text(present)
@@ -143,8 +146,9 @@ async def test_a_typed_amount_keeps_its_digits_and_a_restart_ends_the_session(ca
         await page.context.add_cookies(cookies)
         await enqueue()
         await expect(page.get_by_role("alert")).to_contain_text("Nothing was saved, as your session has ended")
-        await page.goto(f"{site}jobs")
-        await expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+        assert (await page.request.get(f"{site}jobs")).status == 403
+        await sign_in(page, "amy")
+        await expect(page.get_by_role("heading", name="Enqueue a job")).to_be_visible()
     (job,) = (await calm_shop.jobs.read.page(Place.ACTIVE)).rows
     assert job.arguments == {"amount": Decimal("12345678901234567.89")}
 

@@ -9,7 +9,7 @@ from starlette.responses import Response
 
 from acemq.deck.acts.bulk import REASONS, BulkAct
 from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct, request_id_of
+from acemq.deck.acts.single import ActForm, FormInput, SingleAct, check_words, request_id_of
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
 from acemq.deck.formats import as_json, cut
@@ -114,9 +114,11 @@ async def _edit_form(visit: Visit) -> ActForm:
         lead="The task checks them. A dead job stays dead until it is requeued.",
         warning=_STEPS_ARE_DONE if done else None,
         timeline=workflows.folded(done),
+        name="Edit",
         button="Save",
         to=address("acts", "edit-job", job=job.id),
         back=address("jobs", job.id),
+        job=job.id,
         inputs=[FormInput("arguments", "Arguments", "json", present.text, hint)],
         present=present,
     )
@@ -169,6 +171,7 @@ async def _signal_form(visit: Visit) -> ActForm:
         button="Send the signal",
         to=address("acts", "signal", job=job.id, name=name),
         back=address("jobs", job.id),
+        job=job.id,
         inputs=inputs,
     )
 
@@ -205,6 +208,7 @@ async def _repeat_form(visit: Visit) -> ActForm:
         button="Requeue",
         to=address("acts", "repeat-step", job=job.id),
         back=address("jobs", job.id),
+        job=job.id,
         inputs=inputs,
     )
 
@@ -221,9 +225,33 @@ async def _repeat(visit: Visit) -> Response:
     return visit.done(address("jobs", id), f"The job is requeued, and repeats {', '.join(steps)}.")
 
 
-async def _cancel_one(visit: Visit) -> Response:
+async def _cancel_children_form(visit: Visit) -> ActForm:
+    details = await ops.details(visit.jobs, visit.fields.required("job"))
+    job = details.job
+    children = workflows.unfinished_children(details.timeline)
+    about = "up to " * any(each.state == "not read" for each in children)
+    those = f"{about}{len(children):,} unfinished {'child' if len(children) == 1 else 'children'}"
+    return ActForm(
+        heading=f"Cancel {those} of {job.task}" if job.finished_at else f"Cancel {job.task} with {those}",
+        lead="They become dead jobs, as do their own children. A child with a dedupe key is left. "
+        "To resume the workflow, each of them needs a requeue first.",
+        timeline=workflows.folded(children),
+        button="Cancel them",
+        to=address("acts", "cancel-children", job=job.id, shown=len(children)),
+        back=address("jobs", job.id),
+        job=job.id,
+        words=f"cancel {len(children)}",
+    )
+
+
+async def _cancel_children(visit: Visit) -> Response:
+    """The words have the number that the form has shown, as children may have ended since."""
+    check_words(visit, f"cancel {visit.fields.required('shown')}")
+    return await _cancel_one(visit, children=True)
+
+
+async def _cancel_one(visit: Visit, *, children: bool = False) -> Response:
     id = visit.fields.required("job")
-    children = bool(visit.fields.text("children"))
     result = await ops.cancel(visit.jobs, id, by=visit.actor, note="", children=children)
     said = await ops.describe_cancelled(visit.jobs, id) if result is CancelResult.DONE else _CANCELLED[result]
     if children and result is not CancelResult.UNKNOWN:
@@ -279,6 +307,7 @@ ACTS = {
     "signal": SingleAct(_signal, _signal_form),
     "repeat-step": SingleAct(_repeat, _repeat_form),
     "cancel-job": SingleAct(_cancel_one),
+    "cancel-children": SingleAct(_cancel_children, _cancel_children_form),
     "reveal": SingleAct(_reveal),
 }
 BULK_ACTS = {

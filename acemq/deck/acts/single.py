@@ -38,6 +38,10 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     to: str
     """Address of the act, with the fields that name its target."""
     back: str
+    name: str | None = None
+    """The name of the page. Default: the text of the button."""
+    job: str | None = None
+    """The id of the job that the act changes."""
     inputs: Sequence[FormInput] = ()
     words: str | None = None
     """The words that the operator types to confirm."""

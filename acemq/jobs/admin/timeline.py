@@ -35,7 +35,7 @@ from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import taken_signals, unread_signals
-from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobView
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView
 
 MAX_READ_CHILDREN = 50
 """Each child costs a read of the store, and a workflow may have thousands."""
@@ -55,7 +55,7 @@ class TimelineEntry(msgspec.Struct, frozen=True):
     """A step is `done`, `retrying`, `failed` or `cancelled`, and in a saga also `stopped` or `unresolved`.
 
     A wait is `waiting`, `ended`, `timed out`, `failed` or `cancelled`, and a signal is `received`. A child has the
-    state of its job, or is `retrying`, `deleted` or `not read`.
+    state of its job, or is `retrying`, `cancelled`, `deleted` or `not read`.
     """
     at: datetime | None = None
     """The end of a step's last attempt, the beginning of a wait, the arrival of a signal, or the enqueue of a child.
@@ -365,13 +365,19 @@ def _with_job(child: TimelineEntry, job: JobRecord | None) -> TimelineEntry:
     if job is None:
         return child if child.state == "succeeded" else replace(child, state="deleted")
     is_retrying = job.view is JobView.RETRYING or is_step_retrying(job)
+    state = "retrying" if is_retrying else str(job.state)
+    error = error_line(job.error_type, job.last_error) or None
+    if job.state is JobState.DEAD and job.reason is DeadReason.CANCELLED:
+        state = "cancelled"
+    elif job.state is JobState.DEAD and job.reason is not None:
+        error = error or job.reason.meaning
     return replace(
         child,
         name=job.task,
-        state="retrying" if is_retrying else str(job.state),
+        state=state,
         at=job.created_at,
         began_at=job.created_at,
         ended_at=job.finished_at,
         attempts=job.attempt or None,
-        error=error_line(job.error_type, job.last_error) or None,
+        error=error,
     )

@@ -36,6 +36,7 @@ from acemq.jobs.formats.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
+from acemq.jobs.tasks.cancels import CHILDREN_FIRST
 from acemq.jobs.tasks.signals import names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.values.costs import cost_of, own_group_rate
@@ -125,7 +126,8 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
     unread = await _unread_signals(jobs, job)
     timeline = await read_timeline(job, runtime_of(jobs))
     failed = await failed_steps_of(jobs, job)
-    return JobDetails(job, history, steps, _next_step(job, saga, failed), saga, waits, unread, timeline, failed)
+    next_step = _next_step(job, saga, failed, timeline)
+    return JobDetails(job, history, steps, next_step, saga, waits, unread, timeline, failed)
 
 
 async def failed_steps_of(jobs: Jobs, job: JobRecord) -> list[str]:
@@ -145,13 +147,21 @@ async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:
     return names_of_signals(unread_after_success(await jobs.store.steps(job.id)))
 
 
-def _next_step(job: JobRecord, saga: SagaProgress | None, failed_steps: Sequence[str]) -> str | None:
+def _next_step(
+    job: JobRecord, saga: SagaProgress | None, failed_steps: Sequence[str], timeline: Sequence[TimelineEntry]
+) -> str | None:
     if job.reason is None or job.state is not JobState.DEAD:
         return None
+    if CHILDREN_FIRST in (job.last_error or "") and job.reason is DeadReason.FATAL:
+        return CHILDREN_FIRST
     if failed_steps:
         return f"{job.reason.next_step}; the failed step {failed_steps[-1]!r} runs again only if the requeue names it"
     if saga is not None and job.reason is DeadReason.CANCELLED:
         return "the saga is half done; requeue to undo its steps" if saga.is_half_done else "none"
+    if job.reason is DeadReason.CANCELLED and any(
+        (each.kind, each.state) == ("child", "cancelled") for each in timeline
+    ):
+        return f"none, or {CHILDREN_FIRST}"
     return f"the saga is half done; {job.reason.next_step}" if saga and saga.is_half_done else job.reason.next_step
 
 

@@ -21,6 +21,7 @@ MAX_REPEATED_JOBS = 1_000
 _TROUBLES = ("retrying", "failed", "dead", "unresolved", "waiting", "timed out", "stopped", "cancelled")
 """The states that a folded timeline shows, the most urgent first."""
 _GOING_ON = ("waiting", "retrying", "pending", "fetched", "running")
+_ENDS_OF_CHILDREN = ("succeeded", "dead", "cancelled", "deleted")
 _PLURALS = {"step": "steps", "wait": "waits", "signal": "signals", "child": "children"}
 
 
@@ -50,10 +51,15 @@ def folded(entries: Sequence[TimelineEntry]) -> list[TimelineEntry | Fold]:
 
 def summary_of(entries: Iterable[TimelineEntry]) -> str:
     """Count entries, as in "40 steps done, 2 children succeeded, 1 child dead"."""
-    counts = Counter((each.kind, each.state) for each in entries)
+    counts = Counter((each.kind, "open" if each.state == "waiting" else each.state) for each in entries)
     return ", ".join(
         f"{count:,} {kind if count == 1 else _PLURALS[kind]} {state}" for (kind, state), count in counts.items()
     )
+
+
+def unfinished_children(entries: Iterable[TimelineEntry]) -> list[TimelineEntry]:
+    """The children that the timeline has not read are among them."""
+    return [each for each in entries if each.kind == "child" and each.state not in _ENDS_OF_CHILDREN]
 
 
 def period_of(entry: TimelineEntry, now: datetime) -> tuple[datetime, datetime] | None:

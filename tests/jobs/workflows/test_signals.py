@@ -132,7 +132,7 @@ async def test_the_steps_the_waits_and_the_last_progress_can_be_read(world, jobs
     assert await jobs.read.progress(handle.id) == Progress(40, "packed")
     facts = dict(job_facts(await details(jobs, handle.id)))
     assert [facts[name] for name in ("timeline", "waits for", "progress")] == [
-        "2 steps done, 1 step failed, 1 wait waiting",
+        "2 steps done, 1 step failed, 1 wait open",
         "signal 'yes' or 'no' of type int or str in 'decision'",
         "40 % packed",
     ]
