@@ -323,3 +323,13 @@ async def test_a_running_job_says_that_its_worker_is_lost(calm_shop, amy, monkey
         pages.append(await amy.open(f"jobs/{job.id}"))
         may_end.set()
     assert ["Its worker is lost" in each.text for each in pages] == [False, True]
+
+
+@pytest.mark.parametrize("verb", ["requeue", "purge"])
+async def test_the_audit_names_the_filter_of_an_act_on_jobs_without_its_text(calm_shop, amy, verb):
+    (job,) = await calm_shop.kill_jobs(1)
+    fault = (await calm_shop.jobs.get(job)).fault
+    form = await amy.open(f"acts/{verb}-jobs", fault=fault, where="error~mailbox")
+    await amy.press(form, verb.capitalize(), confirm=f"{verb} 1")
+    audit = await amy.open("audit")
+    assert (f"fault={fault} and error~…" in audit.text, "mailbox" in audit.text) == (True, False)

@@ -78,5 +78,8 @@ def list_audit(store: StoreAccess, limit: Limit = 20) -> None:
     if not page.rows:
         output.line("The audit has no records.")
         return
-    rows = [(each.at, each.by, each.action, each.target, each.affected, each.detail or "") for each in page.rows]
+    rows = [
+        (each.at, each.by, each.action, each.target, each.affected, each.detail or each.request or "")
+        for each in page.rows
+    ]
     output.table(("TIME", "BY", "ACTION", "TARGET", "AFFECTED", "DETAIL"), rows, right=("AFFECTED",))

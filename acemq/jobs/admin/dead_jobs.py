@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from acemq._util.checks import check_count, check_kind
 from acemq.core.clock import Duration
@@ -15,12 +15,14 @@ from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, che
 from acemq.jobs.admin.step_repeats import StepRepeat, check_steps
 from acemq.jobs.admin.timeline import TimelineEntry
 from acemq.jobs.limits import (
+    NOTE_LIMIT,
     actor_of,
     check_id,
     check_ids,
     check_job_name,
     check_note,
     check_priority,
+    cut,
     optional_span,
 )
 from acemq.jobs.stores import JobStore
@@ -44,6 +46,8 @@ from acemq.jobs.values import (
 
 JOBS_PER_TRANSACTION = 100
 SLOWEST_PER_SECOND = 0.001
+_PERSONAL_FIELDS = ("tag", "created_by", "group", "lock", "error")
+"""Their values could name a person, and the audit outlasts the jobs."""
 
 
 class DeadJobs:
@@ -169,7 +173,7 @@ class DeadJobs:
         match = check_filter(match)
         if match == ALL:
             raise ConfigurationError("the filter is empty; to requeue all dead jobs, give JobFilter(until=now)")
-        actor = actor_of(by)
+        actor = with_filter(actor_of(by), match)
         how = check_requeue(inspected, delay, priority, per_second)
         store = await self._runtime.opened()
         found, cancelled = await jobs_to_requeue(store, match, sys.maxsize)
@@ -193,7 +197,7 @@ class DeadJobs:
         service that has just recovered. Each 100 jobs are one transaction, so repeat a call that was interrupted.
         """
         match = JobFilter(fault=check_job_name("fault", fault))
-        actor = actor_of(by)
+        actor = with_filter(actor_of(by), match)
         how = check_requeue(inspected, delay, priority, per_second)
         check_count("most", most, most=EXACT_COUNT)
         store = await self._runtime.opened()
@@ -206,6 +210,13 @@ class DeadJobs:
         """Delete up to 1,000 dead jobs by their ids, for good."""
         checked = check_ids(what), actor_of(by)
         return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
+
+
+def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:
+    """Name the filter in the audit records of an act. The store that writes them gets only the ids of the jobs."""
+    given = {name: "…" if name in _PERSONAL_FIELDS else value for name, value in asdict(match).items() if value}
+    parts = [f"{name}{'~' if name == 'error' else '='}{value}" for name, value in given.items()]
+    return replace(actor, request=actor.request or cut(" and ".join((*parts, *further)), NOTE_LIMIT) or None)
 
 
 async def _requeue_in_order(store: JobStore, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:

@@ -228,6 +228,7 @@ class Actor(msgspec.Struct, frozen=True, kw_only=True):
     by: str
     via: Literal["cli", "deck", "admin", "api", "code"] = "code"
     request: str | None = None
+    """What was asked for, in at most 255 characters. Unless you give it, a requeue or purge puts its filter here."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.by, str) or not 0 < len(self.by) <= 128:  # pyright: ignore[reportUnnecessaryIsInstance]

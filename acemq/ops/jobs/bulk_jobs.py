@@ -14,7 +14,7 @@ from msgspec.structs import force_setattr, replace
 from acemq._util.checks import check_switch
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
-from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, cancelled_among, spread
+from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, cancelled_among, spread, with_filter
 from acemq.jobs.admin.readers import ALL, check_filter, read_page
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
@@ -54,6 +54,11 @@ class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
             raise ConfigurationError("no jobs are selected; name them by id, or give a filter or --all")
         if self.everything and not is_empty:
             raise ConfigurationError("--all selects every job; leave it out, or the other filters")
+
+    def named_in(self, actor: Actor) -> Actor:
+        """Return the actor whose audit records name this selection."""
+        age = () if self.older_than is None else (f"older than {self.older_than}",)
+        return with_filter(actor, self.match, *(("all",) if self.everything else age))
 
     def search(self, verb: JobVerb, before: datetime) -> tuple[Place, JobFilter]:
         """Return where the jobs are, and their filter as of the time `before`."""
@@ -139,7 +144,7 @@ async def purge(
     async def delete(batch: Sequence[JobRecord]) -> Acted:
         spared = {job.id: reason for job in batch if (reason := reason_to_spare(job))}
         ids = [job.id for job in batch if job.id not in spared]
-        acted = await purge_by_ids(jobs, place, ids, by=by) if ids else Acted()
+        acted = await purge_by_ids(jobs, place, ids, by=selection.named_in(by)) if ids else Acted()
         return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(spared.values())))
 
     return await _newest_first(jobs, "purge", selection, scope, pace, delete, per_call=JOBS_PER_TRANSACTION)
@@ -160,6 +165,7 @@ async def requeue(
     tally = Tally(scope.most, pace)
     found = list[tuple[datetime, str]]()
     cancelled = set[str]()
+    by = selection.named_in(by)
 
     async def requeue_some(ids: Sequence[str]) -> Acted:
         wanted = [id for id in ids if id not in cancelled]
