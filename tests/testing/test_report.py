@@ -113,7 +113,7 @@ def test_every_row_names_scenarios_that_exist() -> None:
 def test_every_row_of_job_stores_names_scenarios_and_every_capability_has_a_row() -> None:
     named = {id for row in JOB_ROWS for id in row.by}
     assert named <= scenarios_of(JobStoreConformance).keys()
-    fields = set(JobStoreCapabilities.__struct_fields__) - {"max_payload"}
+    fields = set(JobStoreCapabilities.__struct_fields__) - {"max_payload", "max_result"}  # These are sizes.
     assert fields == {row.needs for row in JOB_ROWS} - {""}
 
 

@@ -144,7 +144,7 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
 
 
 def _error_line(dead: sa.Table) -> sa.ColumnElement[str]:
-    kind = sa.func.coalesce(dead.c.error_type, "")
+    kind: sa.ColumnElement[str] = sa.func.coalesce(dead.c.error_type, "")
     for mark in MARKS:
         kind = sa.func.replace(kind, mark, "", type_=sa.Text)
     return kind + ": " + sa.func.coalesce(dead.c.error, "")
