@@ -192,3 +192,16 @@ async def test_a_job_that_starts_after_a_long_outage_has_its_lease(sim, on_heart
     sim.link.refused.clear()
     await sim.advance(10)
     assert has_lease == [True]
+
+
+async def test_an_end_that_the_store_puts_off_before_the_start_is_no_conflict(sim, work, runs):
+    async def put_off_once(outcomes):
+        sim.link.settle = sim.store.settle
+        return [not is_released for is_released in await sim.store.release([each.job for each in outcomes])]
+
+    handle = await work.options(expires_in=1).enqueue()
+    await sim.advance(2)
+    sim.link.settle = put_off_once
+    await sim.jobs.work("default")
+    await sim.advance(10)
+    assert (await sim.state(handle), runs, sim.said("conflict")) == (("expired", 0), [], [])

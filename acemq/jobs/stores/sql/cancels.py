@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.sql.audit import audit_row, write_audit
+from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, Values, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -61,12 +62,12 @@ def cancel_unstarted(tx: JobTransaction, ids: Sequence[str], actor: Actor, note:
 
 
 def follow_up(tx: JobTransaction, ids: Iterable[str]) -> set[str]:
-    """Cancel the jobs that callers have left. Returns those that another transaction has locked."""
+    """Cancel the jobs that callers have left. Returns those whose row or key another transaction has locked."""
     j = tx.tables.jobs
     busy = set[str]()
     for job_id in sorted(ids):
         named = sa.select(*j.c[*DECIDING]).where(j.c.id == job_id)
-        if rows := tx.lock(tx.through_key(named), skip=True):
+        if (rows := tx.lock(tx.through_key(named), skip=True)) and not put_off_ends(tx, rows):
             _cancel_as_audited(tx, rows[0])
         elif tx.first(named) is not None:
             busy.add(job_id)

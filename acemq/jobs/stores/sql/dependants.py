@@ -10,6 +10,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.order import dependency_failure
+from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import Ends
 from acemq.jobs.stores.sql.groups import restore_turns
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, retake_keys
@@ -88,7 +89,10 @@ def decide(tx: JobTransaction, ids: Collection[str]) -> set[str]:
         free: list[Row] = []
         waiting = _with_waits(tx, tx.tables.jobs, [row for row in jobs.active if row["state"] == WAITING])
         stored = find_jobs(tx, {row["failed"] for row in waiting if row["failed"] and not row["after_end"]})
+        busy |= put_off_ends(tx, (row for row in waiting if row["failed"] is not None and not row["after_end"]))
         for row in waiting:
+            if row["id"] in busy:
+                continue
             if row["failed"] is not None and not row["after_end"]:
                 failure = dependency_failure(row["failed"], is_deleted=row["failed"] not in stored)
                 ends.bury(row, DeadReason.DEPENDENCY, failure)

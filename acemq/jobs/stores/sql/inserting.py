@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from acemq.jobs.stores.sql import debounce, waits
 from acemq.jobs.stores.sql.groups import select_in, turns_of
 from acemq.jobs.stores.sql.layout import require_groups
+from acemq.jobs.stores.sql.put_off import were_put_off
 from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
@@ -102,18 +103,28 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         first.setdefault((job.task, job.dedupe.key), job)
     owners = former | _take(tx, {key: _key_row(job, tx.now) for key, job in first.items() if key not in former})
     replaceable = debounce.lock_waiting(tx, jobs, owners)
+    held_up = _held_up_owners(tx, first, owners)
     found: dict[str, str] = {}
     taken_over: dict[_Key, Values] = {}
     for job in jobs:
         assert job.dedupe is not None
         key = job.task, job.dedupe.key
-        if job.dedupe.replace and not (owners[key] in replaceable and job.lock in (None, replaceable[owners[key]])):
+        is_replaceable = owners[key] in replaceable and job.lock in (None, replaceable[owners[key]])
+        if not is_replaceable if job.dedupe.replace else owners[key] in held_up:
             owners[key] = job.id
             taken_over[key] = _key_row(job, tx.now)
         found[job.id] = owners[key]
     tx.insert_missing(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over) if key in former])
     tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
     return found
+
+
+def _held_up_owners(tx: JobTransaction, jobs: Mapping[_Key, NewJob], owners: Mapping[_Key, str]) -> set[str]:
+    """Return the jobs that a caller's transaction has held up, and that this one must not hold up again."""
+    if not tx.is_callers or tx.dialect == "sqlite":
+        return set()
+    merging = (key for key, job in jobs.items() if dedupe_until(job) == UNTIL_STARTED and owners[key] != job.id)
+    return were_put_off(tx, [owners[key] for key in merging])
 
 
 def _find_under_aliases(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[_Key, str]:

@@ -11,6 +11,8 @@ from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_reasons import as_stored
+from acemq.jobs.stores.sql import fetching
+from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
 from acemq.jobs.stores.sql.single_finish import finish_plain_job
@@ -37,6 +39,10 @@ def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
     # The signals are read after the lock, so that a later one finds the job suspended.
     if signalled := with_one_of(tx, awaited):
         outcomes = [_due_now(each) if each.job.id in signalled else each for each in outcomes]
+    unstarted = [row for each in outcomes if (row := rows.get(each.job)) and _ends_before_start(row, each)]
+    if held_up := put_off_ends(tx, unstarted):
+        fetching.release(tx, [job for job in rows if job.id in held_up])
+        rows = {job: row for job, row in rows.items() if job.id not in held_up}
     # Each run ends once, also if a batch names it twice.
     results = [
         (row := rows.pop(each.job, None)) is not None and _settle(tx, ends, row, each)
@@ -70,9 +76,13 @@ def _has_lost(tx: JobTransaction, run: FencedId) -> bool:
     return row is not None and (row["fence"] > run.fence or (row["fence"] == run.fence and row["state"] <= PENDING))
 
 
+def _ends_before_start(row: Row, outcome: JobOutcome) -> bool:
+    return row["state"] == FETCHED and isinstance(outcome, Bury) and outcome.reason in REASONS_BEFORE_START
+
+
 def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bool:
     if row["state"] != RUNNING:
-        if row["state"] != FETCHED or not isinstance(outcome, Bury) or outcome.reason not in REASONS_BEFORE_START:
+        if not (isinstance(outcome, Bury) and _ends_before_start(row, outcome)):
             return False
         ends.bury(row, outcome.reason, outcome.failure)
     elif isinstance(outcome, Succeed):

@@ -10,7 +10,19 @@ import sqlalchemy as sa
 from acemq import DbJobStore, MovableClock
 from acemq._drivers.sql import lock_waits
 from acemq.jobs.stores.sql import duplicates
-from acemq.jobs.values import CompletedKey, Dedupe, JobFetchRequest, NewJob, Start, Succeed, Until
+from acemq.jobs.values import (
+    Actor,
+    Bury,
+    CompletedKey,
+    DeadReason,
+    Dedupe,
+    Inserted,
+    JobFetchRequest,
+    NewJob,
+    Start,
+    Succeed,
+    Until,
+)
 from tests.jobs.databases import async_engine, changed, execute, new_database
 from tests.waiting import LIMIT_SECONDS, until, until_async
 
@@ -357,6 +369,63 @@ async def test_jobs_with_duplicates_in_a_long_transaction_give_way_and_cost_one_
         assert await start_two() | await start_two() == dict.fromkeys("abcd", True)
     finally:
         await store.close()
+
+
+@pytest.fixture
+async def clocked(url):
+    clock = MovableClock()
+    store = DbJobStore(url, create_schema=True, clock=clock)
+    await store.open()
+    yield store, clock
+    await store.close()
+
+
+@pytest.mark.full
+async def test_a_job_runs_although_long_transactions_with_its_key_follow_without_a_break(clocked, url):
+    store, clock = clocked
+    key = Dedupe("k", Until.STARTED)
+    (start,) = await starts_of_keyed_jobs(store, "k")
+    async with transaction(url) as within:
+        assert await is_duplicate(store, within, "k")
+        assert await store.start([start]) == [False]
+        await store.release([start.job])
+    async with transaction(url) as within:
+        await store.insert_in(within, [job("next", dedupe=key, delay=LEASE), job("same", dedupe=key)])
+    await clock.advance(timedelta(seconds=2))
+    async with transaction(url) as within:
+        (third,) = await store.insert_in(within, [job("third", dedupe=key)])
+        assert await work_off(store, 5) == ["k"]
+    assert (third.id, third.was_new) == ("next", False)
+    await clock.advance(LEASE)
+    assert await work_off(store, 5) == ["next"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("reason", [DeadReason.EXPIRED, DeadReason.CANCELLED, DeadReason.DEPENDENCY])
+async def test_a_worker_does_not_wait_to_end_a_job_with_an_uncommitted_duplicate(clocked, url, reason):
+    store, clock = clocked
+    request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=9, lease=LEASE)
+
+    async def work():
+        runs = [each.job for each in (await store.fetch(request)).jobs]
+        await store.settle([Bury(job=run, reason=DeadReason.EXPIRED) for run in runs])
+
+    await store.insert([job("parent")])
+    after = ("parent",) if reason is DeadReason.DEPENDENCY else ()
+    await store.insert([job("k", dedupe=Dedupe("k", Until.STARTED), after=after)])
+    if reason is DeadReason.CANCELLED:  # The cancel of a fetched job is left to the next fetch.
+        await store.fetch(request)
+        async with transaction(url) as within:
+            await within.run_sync(store.cancel_in_sync, "k", Actor(by="amy"), "")
+    async with transaction(url) as within:
+        assert await is_duplicate(store, within, "k")
+        async with asyncio.timeout(LIMIT_SECONDS):
+            await work()
+        assert (await store.get("k")).reason is None
+    await clock.advance(timedelta(seconds=2))
+    await work()
+    assert (await store.get("k")).reason is reason
+    assert await store.insert([job("new", dedupe=Dedupe("k", Until.STARTED))]) == [Inserted("new", True)]
 
 
 @pytest.mark.full
