@@ -114,10 +114,37 @@ async def test_a_message_that_crashes_only_in_its_second_try_halts_too(bank, fir
     assert await kills_until_halt(bank, crash_in_retry) == kills
 
 
-async def test_kills_do_not_count_for_a_message_that_has_failed_three_times(bank):
+@EVERY_KIND
+async def test_a_message_that_crashes_only_after_many_failures_halts_too(bank):
     await bank.ledger_with(ENTRIES)
-    assert await kills_until_halt(bank, fail, seconds=4) is None
+    assert await kills_until_halt(bank, fail, seconds=10) == 19
+
+
+@EVERY_KIND
+async def test_a_stop_after_three_failures_rules_out_the_kills_before_it(bank):
+    await bank.ledger_with(ENTRIES)
+    for end in ["kill"] * 14 + ["stop"] + ["kill"] * 14:
+        assert not await run(bank, fail, end, seconds=4)
     await assert_goes_on(bank)
+
+
+@on("RABBITMQ_4", "AWS")
+async def test_leases_that_end_between_the_failures_of_a_slow_handler_do_not_count(bank):
+    async def fail_slowly(message: Message[str]):
+        await sleep(10)
+        await fail(message)
+
+    await bank.ledger_with(["a0"])
+    mq, ledger = await bank.connect()
+    await ledger.consume(fail_slowly, retry=RetryPolicy(max_attempts=None, first=timedelta()))
+    for _ in range(12):
+        await sleep(45)
+        for queue in {each.queue for each in bank.broker.snapshot() if each.body}:
+            bank.broker.expire_leases(queue)
+    await sleep(45)
+    await crash(mq)
+    await sleep(31)
+    assert await kills_until_halt(bank) == 14
 
 
 @EVERY_KIND
