@@ -619,6 +619,21 @@ class Adviser(Protocol):
 
 
 @runtime_checkable
+class TunesPartitions(Protocol):
+    """Optional part of a transport on which a partition can fetch ahead, and still keep its order."""
+
+    default_partition_prefetch: int
+    """For a partition without `concurrency`. Above 1, a returned message must keep its place and can lose its count."""
+
+
+class MarksPrefetch(Protocol):
+    """Optional part of a transport whose `subscribe` takes the option `prefetch_mark`."""
+
+    def needs_prefetch_mark(self, queue: str) -> bool:
+        """Whether a successor with a lower prefetch could change the order of the returned messages."""
+        ...
+
+
 class FindsRisks(Protocol):
     """Optional part of a transport that can read the settings of its broker, for `acemq doctor`."""
 

@@ -309,6 +309,9 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             raise CapabilityError("rabbitmq", "transactions with a database", "transaction", "Use the outbox")
         return await parts.publisher.publish(batch, within.total_seconds())
 
+    def needs_prefetch_mark(self, queue: str) -> bool:
+        return self.capabilities_of("queue", queue).requeue_place != "head"
+
     async def subscribe(
         self,
         queue: str,

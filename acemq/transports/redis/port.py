@@ -48,6 +48,8 @@ log = logging.getLogger("acemq.redis")
 class RedisTransport(LifeCycle[RedisParts]):
     """A `Transport` on Redis or Valkey."""
 
+    default_partition_prefetch = 32
+
     def __init__(self, address: RedisAddress, options: RedisOptions) -> None:
         super().__init__(address.endpoint, options.clock, options.on_change, log)
         self.address, self.options = address, options

@@ -99,6 +99,8 @@ def _notes(address: Address, options: DatabaseOptions) -> tuple[str, ...]:
 class SqlTransport(LifeCycle[SqlParts]):
     """A `Transport` on SQLite, PostgreSQL, MariaDB or MySQL."""
 
+    default_partition_prefetch = 32
+
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
         super().__init__(address.endpoint, options.clock, options.on_change, log)
         self._address, self._options = address, options

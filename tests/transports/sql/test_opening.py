@@ -67,7 +67,7 @@ async def test_of_many_who_make_the_tables_at_once_one_does(url: str) -> None:
         assert {pulled.payload for pulled in await mq.pull_many("q", int)} == {0, 1, 2, 3}
 
 
-@pytest.mark.parametrize(("found", "says"), [("7", "version 7.*upgrade acemq"), ("0", "missing")])
+@pytest.mark.parametrize(("found", "says"), [("7", "version 7.*upgrade acemq"), ("0", "lacks its first rows")])
 async def test_tables_of_another_version_are_refused_with_both_numbers(url: str, found: str, says: str) -> None:
     await run(url, *statements_of(url), f"UPDATE acemq_meta SET value = '{found}' WHERE name = 'schema'")
     with pytest.raises(ConnectionFailedError, match=says):
