@@ -12,7 +12,7 @@ from acemq.jobs.values import JobFetchRequest, Rate, RateLimit, Start, queue_rat
 from acemq.jobs.values.costs import ENDED_HOLD_KEPT, cost_of, group_limit_of, group_rate_key, time_for_excess
 
 
-class Window:
+class RecentStarts:
     """The starts within the last period of one rate limit. Their numbers advance by their costs."""
 
     def __init__(self) -> None:
@@ -53,7 +53,7 @@ class StartTimes:
     """The windows of all rate limits, and the holds that readers see."""
 
     def __init__(self) -> None:
-        self.windows: defaultdict[str, Window] = defaultdict(Window)
+        self.windows: defaultdict[str, RecentStarts] = defaultdict(RecentStarts)
         self.held_until: dict[str, datetime] = {}
         """By key. A new rate ends the hold of a task or queue, but not that of a group."""
         self._groups_kept_until: dict[str, datetime] = {}
@@ -152,7 +152,9 @@ class FetchAllowance:
         return due
 
     def _has_room(self, limit: RateLimit) -> bool:
-        return (self._starts.windows.get(limit.key) or Window()).room(limit.rate, self._now) > self._taken[limit.key]
+        return (self._starts.windows.get(limit.key) or RecentStarts()).room(limit.rate, self._now) > self._taken[
+            limit.key
+        ]
 
     def _limits_of(self, queue: JobQueueRow, task: str) -> list[RateLimit]:
         return [limit for limit in (queue.limit, self._of_tasks.get(task)) if limit is not None]

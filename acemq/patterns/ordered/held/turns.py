@@ -14,7 +14,7 @@ BURST_SECONDS = 10.0
 """While keys catch up, failed tries get half of the time. They may use it for this long in advance."""
 
 
-class Turns[K]:
+class HeldTurns[K]:
     def __init__(self, at_once: int) -> None:
         self.running: set[K] = set()
         self.tried: K | None = None
