@@ -314,7 +314,7 @@ def _never_ends(scenario, history, letter):
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
     if len(deliveries) <= MAX_DELIVERIES:
         return False
-    # ordered.md: "The first four deliveries, if only crashes follow them."
+    # ordered.md: "The first four deliveries of a message, unless a later one ends without a crash."
     crashes = sum(_counts_as_crash(history, each) for each in deliveries)
     if isinstance(scenario.flow_of(letter.label), Ordered) and crashes >= MAX_DELIVERIES - 4:
         return True
