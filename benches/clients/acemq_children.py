@@ -39,7 +39,7 @@ async def cancel(task: Task) -> Figures:
             began = time.perf_counter()
             await handle.cancel(children=True)
             returned = time.perf_counter()
-            while (await jobs.read.page(Place.ACTIVE, JobFilter(task="child"), most=1)).rows:
+            while (await jobs.read.count(Place.ACTIVE)).value:
                 await asyncio.sleep(0.2)
             ended = time.perf_counter()
         assert (await jobs.read.count(Place.DEAD, JobFilter(task="child"))).value == task.count

@@ -59,7 +59,8 @@ def group_limit_of(headers: Mapping[str, str], of_task: Rate | None) -> GroupLim
 
 
 def largest_cost(rate: Rate) -> int:
-    return rate.starts * max(LONGEST_EXCESS, rate.per) // rate.per
+    longest, period = (each // timedelta.resolution for each in (max(LONGEST_EXCESS, rate.per), rate.per))
+    return rate.starts * longest // period  # A `timedelta` could not hold this product.
 
 
 def time_for_excess(rate: Rate, excess: int) -> timedelta:

@@ -218,3 +218,8 @@ async def test_a_busy_group_is_served_at_once_beside_many_held_ones_and_a_new_on
             break
         await bench.forward(timedelta() if found.jobs else found.next_due - found.now)
     assert (found.jobs, found.is_partial) == ((), False)
+
+
+async def test_the_largest_rate_takes_the_largest_cost(sim):
+    task = sim.jobs.task("ask", group_rate=Rate(2_000_000_000, per=60))(nothing)
+    assert (await task.options(group="a", cost=2_000_000_000).enqueue()).was_new
