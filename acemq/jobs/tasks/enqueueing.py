@@ -395,7 +395,7 @@ def check_cost(job: NewJob, runtime: JobRuntime) -> None:
     of_task = runtime.rates.get(job.task)
     rates = {
         "group_rate": own_group_rate(job.headers) or runtime.group_rates.get(job.task),
-        "rate": of_task and of_task.rate,
+        "rate": None if of_task is None else of_task.rate,
     }
     for option, rate in rates.items():
         if rate is not None and cost > (most := largest_cost(rate)):
