@@ -118,7 +118,7 @@ async def test_the_owner_killed_while_a_partition_is_halted_the_failed_message_c
 
 
 @pytest.mark.full
-async def test_a_kill_uses_up_the_mark_of_an_orderly_stop(rabbit_url, ledger, workers):
+async def test_one_kill_after_many_orderly_stops_lets_the_message_be_tried_again(rabbit_url, ledger, workers):
     async def refuse(message):
         raise LookupError("no such account")
 
@@ -132,7 +132,7 @@ async def test_a_kill_uses_up_the_mark_of_an_orderly_stop(rabbit_url, ledger, wo
     owner.kill()
     async with ledger.consume(refuse):
         await until(lambda: ledger.halted_partitions)
-        assert [halt.attempts for halt in ledger.halted_partitions.values()] == [0]
+        assert [halt.error for halt in ledger.halted_partitions.values()] == ["no such account"]
 
 
 @pytest.mark.full

@@ -60,6 +60,7 @@ def forms_of(shop):
         "pause-consumers": ({"queue": "orders"}, "pause_consumers"),
         "resume-consumers": ({"queue": "orders"}, "resume_consumers"),
         "resume-partition": (halt, "resume_partition"),
+        "force-backlog": ({**halt, "confirm": "force"}, "resume_partition"),
         "skip-message": ({**halt, "confirm": "skip 1"}, "skip_message"),
         "cancel-jobs": (one("cancel", queue="reports"), "cancel"),
         "requeue-jobs": (one("requeue", all=1), "requeue"),

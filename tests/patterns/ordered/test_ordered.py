@@ -456,7 +456,7 @@ async def test_closed_while_halted_the_failed_one_comes_first_and_then_the_rest_
     book.fails = lambda entry: entry.number == 5
     async with acemq.connect(url) as first:
         stopped = await redeclared(described, first)
-        await stopped.consume(book.apply)
+        await stopped.consume(book.apply, prefetch=1)
         await stopped.send_many(entries(14, "a"))
         await until(halted(stopped, stopped.partition_of("a")))
         drained = await first.close()
