@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import acemq
+from acemq import transport
 
 ROLES = {
     "Command": ("contrib/django/management/commands/",),  # Django requires the name
@@ -30,3 +31,10 @@ def test_no_two_classes_share_a_name_unless_they_have_the_same_role():
     assert doubled.keys() == ROLES.keys()
     for name, paths in doubled.items():
         assert all(path.startswith(ROLES[name]) for path in paths), paths
+
+
+def test_the_exported_optional_parts_of_a_transport_work_with_isinstance():
+    exported = [getattr(transport, name) for name in transport.__all__]
+    optional = [each for each in exported if isinstance(each, type) and (each.__doc__ or "").startswith("Optional")]
+    assert transport.FindsRisks in optional
+    assert not isinstance(object(), tuple(optional))

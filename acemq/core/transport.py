@@ -618,7 +618,6 @@ class Adviser(Protocol):
         ...
 
 
-@runtime_checkable
 class TunesPartitions(Protocol):
     """Optional part of a transport on which a partition can fetch ahead, and still keep its order."""
 
@@ -634,6 +633,7 @@ class MarksPrefetch(Protocol):
         ...
 
 
+@runtime_checkable
 class FindsRisks(Protocol):
     """Optional part of a transport that can read the settings of its broker, for `acemq doctor`."""
 
