@@ -16,7 +16,7 @@ from acemq.errors import (
 )
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
 from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text, optional_span
-from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule, creation_of
+from acemq.jobs.schedules.declaring import DeclaredSchedules, check_comes_due, check_schedule, creation_of, edit_of
 from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.stores.rules import PAGE_LIMIT
@@ -83,7 +83,8 @@ class Schedules:
         actor = actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()
-        record = replace(record, edited_by=actor.by, edited_at=await store.now())
+        now = await store.now()
+        record = replace(record, edited_by=actor.by, edited_at=now)
         refused = 0
         while True:
             old = await store.schedule(name)
@@ -93,7 +94,7 @@ class Schedules:
                 raise ConfigurationError(f"schedule {name!r} exists already; edit it, or choose another name")
             if revision and (found := None if old is None else old.revision) != revision:
                 raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
-            change = await creation_of(record, store) if old is None else change_of(old, record)
+            change = await creation_of(record, store) if old is None else edit_of(old, record, now)
             change = replace(change, actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
             if change.record.revision == refused:  # the snapshot of a caller's transaction lacks the newer one
                 raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
@@ -140,7 +141,7 @@ class Schedules:
         if cron is not None or zone is not None:
             check_comes_due(new, now)
         detail = "; ".join(f"{option}: {getattr(old, option)} → {value}" for option, value in changed.items())
-        change = replace(change_of(old, new), actor=actor, detail=detail)
+        change = replace(edit_of(old, new, now), actor=actor, detail=detail)
         if old.revision != revision or not await self._runtime.store.save_schedule(change):
             raise await self._stale(name, revision)
         self._declared.changed()

@@ -23,7 +23,7 @@ from acemq.errors import (
 from acemq.jobs.cron import Cron
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER, VERSION_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
-from acemq.jobs.schedules.planning import cron_of, first_shared_occurrence
+from acemq.jobs.schedules.planning import cron_of, shared_occurrences
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
 from acemq.jobs.tasks.enqueueing import check_capabilities, check_cost
@@ -103,7 +103,7 @@ class DeclaredSchedules:
         if stored is None:
             return await creation_of(declared, self._runtime.store)
         if stored.version < declared.version:
-            return change_of(stored, declared)
+            return edit_of(stored, declared, await self._runtime.store.now())
         if stored.unreadable is not None:  # there is nothing to compare; the ticker and the health report it
             return None
         if stored.version == declared.version:
@@ -218,14 +218,17 @@ class DeclaredSchedules:
 
 
 def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange:
-    """Other times count from now. An occurrence that came due during a deploy is kept if both schedules have it."""
-    record = replace(new, revision=1 if old is None else old.revision + 1)
-    if old is None or not old.enabled or old.scope != new.scope:
-        return ScheduleChange(record=record, restart=True)
-    if (old.cron, old.zone) == (new.cron, new.zone):
-        return ScheduleChange(record=record, restart=False)
-    shared = first_shared_occurrence(old, new) if new.enabled else None
-    return ScheduleChange(record=record, restart=True, restart_limit=shared and shared - timedelta.resolution)
+    """Other times count from now. Any other change keeps the occurrences that came due during a deploy."""
+    restart = old is None or not old.enabled or (old.cron, old.zone, old.scope) != (new.cron, new.zone, new.scope)
+    return ScheduleChange(record=replace(new, revision=1 if old is None else old.revision + 1), restart=restart)
+
+
+def edit_of(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> ScheduleChange:
+    """Like `change_of`, but other times also keep each overdue occurrence that both versions have."""
+    change = change_of(old, new)
+    if change.restart and old.enabled and new.enabled and old.scope == new.scope:
+        return replace(change, kept_times=shared_occurrences(old, new, now))
+    return change
 
 
 async def creation_of(new: ScheduleRecord, store: JobStore) -> ScheduleChange:

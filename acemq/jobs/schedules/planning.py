@@ -21,7 +21,9 @@ OVERDUE_AFTER = timedelta(seconds=60)
 NO_WORKER_DECLARES = "no running worker declares it; import its module in a worker's program, or remove it"
 _SHARED_SEARCH_SPAN = timedelta(days=32)
 _SHARED_SEARCH_STEPS = 2_000
-"""Limits of the search for an occurrence of two expressions, which may have none."""
+"""Limits of the search for the occurrences that two expressions share."""
+_TIME_TO_SAVE = timedelta(minutes=1)
+"""An occurrence can come due between that search and the save of the change."""
 _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 
@@ -73,25 +75,25 @@ def overdue_since(record: ScheduleRecord, now: datetime) -> datetime | None:
     return oldest if record.enabled and now - oldest > OVERDUE_AFTER else None
 
 
-def first_shared_occurrence(old: ScheduleRecord, new: ScheduleRecord) -> datetime | None:
-    """Return the first occurrence of both schedules that the stored one has not recorded. It may be in the future."""
-    if old.checked_until is None:
-        return None
+def shared_occurrences(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> tuple[datetime, ...]:
+    """Return the occurrences of both schedules that are recent enough to get a job, the oldest first."""
     try:
         one, other = cron_of(old), cron_of(new)
     except ScheduleError:  # The change may mend an expression that cannot be read.
-        return None
-    until = old.checked_until + _SHARED_SEARCH_SPAN
-    candidate = next(one.between(old.checked_until, until), None)
+        return ()
+    since = now - min(max(new.window, new.tolerance), _SHARED_SEARCH_SPAN) - _MICROSECOND
+    until = now + _TIME_TO_SAVE
+    found = list[datetime]()
     for _ in range(_SHARED_SEARCH_STEPS):
-        if candidate is None:
+        of_one = one.last(since, until)
+        of_other = of_one and other.last(since, of_one)
+        if of_other is None:
             break
-        following = next(other.between(candidate - _MICROSECOND, until), None)
-        if following == candidate:
-            return candidate
-        candidate = following
-        one, other = other, one
-    return None
+        until = of_other
+        if of_other == of_one:
+            found.append(of_other)
+            until -= _MICROSECOND
+    return tuple(reversed(found))
 
 
 def occurrence_id(name: str, at: datetime, scope: str) -> str:

@@ -97,8 +97,8 @@ class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
     """The schedule with its new revision. Its `checked_until` is ignored."""
     restart: bool
     """Advance `checked_until` of every scope to now, never back. The scope `cluster` is created if it is missing."""
-    restart_limit: datetime | None = None
-    """If this is before now, `restart` advances only to it. The next occurrence is one of both expressions."""
+    kept_times: tuple[datetime, ...] = ()
+    """Occurrences that `restart` does not pass, the oldest first. See `restart_from`."""
     actor: Actor | None = None
     """With an actor, the change is audited as `edit_schedule`."""
     detail: str = ""
@@ -109,6 +109,11 @@ class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
     def expected_revision(self) -> int:
         """The revision that the store must have for this change. A missing schedule has 0."""
         return 0 if self.follows_removal else self.record.revision - 1
+
+    def restart_from(self, checked_until: datetime, now: datetime) -> datetime:
+        """Return the new `checked_until` of a scope: now, or just before the first kept time that it has not seen."""
+        kept = (each - timedelta.resolution for each in self.kept_times if checked_until < each <= now)
+        return next(kept, max(checked_until, now))
 
 
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):

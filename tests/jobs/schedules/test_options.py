@@ -166,6 +166,23 @@ async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_o
     assert len(await fleet.history()) == len(kept)
 
 
+@on("memory", "sqlite", "redis", full=["postgresql", "mariadb"])
+@pytest.mark.parametrize("first", ["current", "new"])
+async def test_a_node_keeps_its_due_times_when_another_node_deploys_the_new_expression(fleet, first):
+    options = {"scope": Scope.NODE, "misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
+    await fleet.go_to("2031-05-01 02:30")
+    await fleet.stop(await fleet.start("0 3,4 * * *", node="down", **options))
+    old = await fleet.start("0 3,4 * * *", node="current", **options)
+    await fleet.go_to("2031-05-01 03:00")
+    await fleet.go_to("2031-05-01 04:00")
+    await fleet.stop(old)
+    await fleet.go_to("2031-05-01 04:30")
+    for node in dict.fromkeys((first, "current", "down")):
+        await fleet.start("0 3,4,15 * * *", node=node, version=2, **options)
+    assert fleet.ran(node="down") == fleet.ran(node="current") == [utc("2031-05-01 03:00"), utc("2031-05-01 04:00")]
+    assert fleet.ran(node="new") == []
+
+
 @on("memory", "sqlite", "postgresql")
 async def test_an_edit_stays_until_a_higher_version(fleet, caplog):
     async def deploy(cron, version):

@@ -48,9 +48,8 @@ class MemorySchedules(WorkerOperations, Controls):
             return False
         data.schedules[name] = change.record
         if change.restart:
-            start = min(change.restart_limit or now, now)
             for key in (*self._scopes(name), (name, Scope.CLUSTER.value)):
-                data.checked_until[key] = max(data.checked_until.get(key, start), start)
+                data.checked_until[key] = change.restart_from(data.checked_until.get(key, now), now)
         if change.actor is not None:
             self._write_audit(change.actor, "edit_schedule", name, now, detail=change.detail)
         return True

@@ -42,7 +42,7 @@ class RedisSchedules:
         how = {
             "expected": change.expected_revision,
             "restart": change.restart,
-            "restart_limit": change.restart_limit,
+            "kept_times": change.kept_times,
             "actor": change.actor,
             "detail": change.detail,
         }

@@ -52,7 +52,6 @@ def _read(tx: JobTransaction, where: sa.ColumnElement[bool], most: int, node: st
 
 def save(tx: JobTransaction, change: ScheduleChange) -> bool:
     s = tx.tables.schedules
-    t = tx.tables.ticks
     record = change.record
     if change.expected_revision == 0:
         insert = tx.dialect_insert(s).execution_options(preserve_rowcount=True)
@@ -67,12 +66,19 @@ def save(tx: JobTransaction, change: ScheduleChange) -> bool:
             raise
         return False  # The name is taken. With INSERT IGNORE, the driver would log a warning.
     if change.restart:
-        start = min(maybe_microseconds(change.restart_limit) or tx.now, tx.now)
-        tx.change(sa.update(t).where(t.c.name == record.name, t.c.checked_until < start).values(checked_until=start))
-        tx.insert_missing(t, [{"name": record.name, "scope": Scope.CLUSTER.value, "checked_until": start}])
+        _restart(tx, change)
     if change.actor is not None:
         write_audit(tx, change.actor, "edit_schedule", record.name, detail=change.detail)
     return True
+
+
+def _restart(tx: JobTransaction, change: ScheduleChange) -> None:
+    t = tx.tables.ticks
+    name = change.record.name
+    for row in tx.lock(sa.select(t.c.scope, t.c.checked_until).where(t.c.name == name)):
+        start = to_microseconds(change.restart_from(to_time(row["checked_until"]), to_time(tx.now)))
+        tx.change(sa.update(t).where(t.c.name == name, t.c.scope == row["scope"]).values(checked_until=start))
+    tx.insert_missing(t, [{"name": name, "scope": Scope.CLUSTER.value, "checked_until": tx.now}])
 
 
 def remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:

@@ -34,10 +34,18 @@ function steps.save_schedule(request)
   index.schedules:add(name)
   if request.restart then
     local scopes = index['scopes:' .. name]:all()
-    local start = math.min(request.restart_limit or now, now)
     append(scopes, 'cluster')
     for _, scope in ipairs(scopes) do
-      set_checked_until(name, scope, max(checked_until(name, scope) or start, start))
+      -- As in `ScheduleChange.restart_from`
+      local seen = checked_until(name, scope) or now
+      local start = max(seen, now)
+      for _, time in ipairs(request.kept_times) do
+        if seen < time and time <= now then
+          start = time - 1
+          break
+        end
+      end
+      set_checked_until(name, scope, start)
     end
   end
   if request.actor then
