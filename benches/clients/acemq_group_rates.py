@@ -12,8 +12,8 @@ from acemq import ThrottledError
 from acemq.jobs import JobContext, Jobs, Place, Rate
 from acemq.jobs.stores import GroupRates
 from acemq.jobs.stores.sql.groups import holds_key
-from benches.clients.acemq_groups import _analyze, _fill, _in_groups  # pyright: ignore[reportPrivateUsage]
-from benches.clients.acemq_jobs import _execute, _jobs, _work_off  # pyright: ignore[reportPrivateUsage]
+from benches.clients.acemq_groups import analyze, fill, in_groups
+from benches.clients.acemq_jobs import execute, jobs_of, work_off
 from benches.order import Order, new_order
 from benches.running import Figures, Meter, Task, serve
 
@@ -33,14 +33,14 @@ async def shares(task: Task) -> Figures:
             raise ThrottledError(retry_after=_HOUR)
         meter.hit()
 
-    all_jobs = [_jobs(task) for _ in range(task.processes)]
+    all_jobs = [jobs_of(task) for _ in range(task.processes)]
     handler, *_ = [jobs.task("job", queue=task.queue, group_rate=_PLAN)(handle) for jobs in all_jobs]
     async with AsyncExitStack() as programs:
         for jobs in all_jobs:
             await programs.enter_async_context(jobs)
-        tenants = _in_groups(handler.options(cost=_PLAN.starts // _JOBS_PER_PERIOD), task.keys)
-        await _fill(all_jobs[0], wanted * task.keys, tenants)
-        await _analyze(task)
+        tenants = in_groups(handler.options(cost=_PLAN.starts // _JOBS_PER_PERIOD), task.keys)
+        await fill(all_jobs[0], wanted * task.keys, tenants)
+        await analyze(task)
         async with AsyncExitStack() as workers:
             for jobs in all_jobs:
                 await workers.enter_async_context(jobs.work(task.queue, concurrency=task.prefetch))
@@ -71,12 +71,12 @@ async def busy(task: Task) -> Figures:
         else:
             meter.hit()
 
-    async with _jobs(task) as jobs:
+    async with jobs_of(task) as jobs:
         handler: Any = jobs.task("job", queue=task.queue, group_rate=_NEVER_REACHED)(handle)
-        await _fill(jobs, task.waiting, _in_groups(handler, task.waiting))
+        await fill(jobs, task.waiting, in_groups(handler, task.waiting))
         await _hold_all(jobs, task)
-        await _fill(jobs, task.count, [handler.options(group="busy")])
-        await _analyze(task)
+        await fill(jobs, task.count, [handler.options(group="busy")])
+        await analyze(task)
         async with jobs.work(task.queue, concurrency=task.prefetch):
             while not meter.messages:
                 await asyncio.sleep(0.01)
@@ -92,7 +92,7 @@ async def _hold_all(jobs: Jobs, task: Task) -> None:
     if task.url.startswith("postgresql"):
         until = int((time.time() + _HOUR.total_seconds()) * 1_000_000)
         holds = f"SELECT '{holds_key(task.queue)}', turn, {until}, {until} FROM acemq_jobs"
-        await _execute(task, f"INSERT INTO acemq_job_starts (rate_key, number, at, expires_at) {holds}")
+        await execute(task, f"INSERT INTO acemq_job_starts (rate_key, number, at, expires_at) {holds}")
         return
     hold = cast("GroupRates", jobs.store).hold_group
     for numbers in batched(range(task.waiting), 20, strict=False):
@@ -105,12 +105,12 @@ async def below(task: Task) -> Figures:
     async def handle(order: Order) -> None:
         meter.hit()
 
-    async with _jobs(task) as jobs:
+    async with jobs_of(task) as jobs:
         rate = _NEVER_REACHED if "group_rate" in task.promises else None
         handler = jobs.task("job", queue=task.queue, group_rate=rate)(handle)
-        await _fill(jobs, task.count, _in_groups(handler.options(cost=100), task.keys))
-        await _analyze(task)
-        return await _work_off(jobs, task, meter)
+        await fill(jobs, task.count, in_groups(handler.options(cost=100), task.keys))
+        await analyze(task)
+        return await work_off(jobs, task, meter)
 
 
 if __name__ == "__main__":

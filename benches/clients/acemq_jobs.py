@@ -21,13 +21,13 @@ _LEASE = timedelta(minutes=10)
 _BATCH = 1_000
 
 
-def _jobs(task: Task) -> Jobs:
+def jobs_of(task: Task) -> Jobs:
     if task.url.startswith("redis"):
         return Jobs(RedisJobStore(task.url, max_active=10_000_000))
     return Jobs(DbJobStore(task.url, create_schema=True))
 
 
-def _define(jobs: Jobs, task: Task, hit: Callable[[int], None] = lambda _: None, name: str = "job") -> Any:
+def define(jobs: Jobs, task: Task, hit: Callable[[int], None] = lambda _: None, name: str = "job") -> Any:
     @jobs.task(name, queue=task.queue)
     async def handle(order: Order) -> None:
         hit(order.t)
@@ -35,7 +35,7 @@ def _define(jobs: Jobs, task: Task, hit: Callable[[int], None] = lambda _: None,
     return handle
 
 
-async def _fill(jobs: Jobs, count: int, *handlers: Any) -> None:
+async def fill(jobs: Jobs, count: int, *handlers: Any) -> None:
     order = new_order()
     for first in range(0, count, _BATCH):
         numbers = range(first, min(count, first + _BATCH))
@@ -51,7 +51,7 @@ async def _connected(task: Task) -> AsyncIterator[Any]:
         await connection.close()
 
 
-async def _execute(task: Task, *statements: str) -> None:
+async def execute(task: Task, *statements: str) -> None:
     async with _connected(task) as connection:
         for statement in statements:
             await connection.execute(statement)
@@ -62,11 +62,11 @@ async def _execute(task: Task, *statements: str) -> None:
 
 async def work(task: Task, tasks: int = 1) -> Figures:
     meter = Meter(task.count, task.limit)
-    async with _jobs(task) as jobs:
-        await _fill(jobs, task.count, *(_define(jobs, task, meter.hit, f"job{number}") for number in range(tasks)))
+    async with jobs_of(task) as jobs:
+        await fill(jobs, task.count, *(define(jobs, task, meter.hit, f"job{number}") for number in range(tasks)))
         if task.url.startswith("postgresql"):
-            await _execute(task, "ANALYZE")
-        return await _work_off(jobs, task, meter)
+            await execute(task, "ANALYZE")
+        return await work_off(jobs, task, meter)
 
 
 async def ten_tasks(task: Task) -> Figures:
@@ -86,11 +86,11 @@ async def sagas(task: Task) -> Figures:
         meter.hit(now())
 
     saga = Saga("place", Order).step("pay", step).undo(undo).step("reserve", step).undo(undo).step("book", step)
-    async with _jobs(task) as jobs:
+    async with jobs_of(task) as jobs:
         jobs.use(count)
-        await _fill(jobs, task.count, jobs.saga(saga, queue=task.queue))
-        await _execute(task, "ANALYZE")
-        figures = await _work_off(jobs, task, meter)
+        await fill(jobs, task.count, jobs.saga(saga, queue=task.queue))
+        await execute(task, "ANALYZE")
+        figures = await work_off(jobs, task, meter)
         assert not (await jobs.dead.page()).rows
         return figures
 
@@ -105,17 +105,17 @@ async def old_snapshot(task: Task) -> Figures:
 async def burst(task: Task) -> Figures:
     """With the statistics of empty tables, and with the plans that the server has made for those."""
     meter = Meter(task.count, task.limit)
-    async with _jobs(task) as jobs:
-        handle, rare = _define(jobs, task, meter.hit), _define(jobs, task, name="rare")
+    async with jobs_of(task) as jobs:
+        handle, rare = define(jobs, task, meter.hit), define(jobs, task, name="rare")
         async with jobs.work(task.queue):
-            await _execute(task, "ALTER TABLE acemq_jobs SET (autovacuum_enabled = false)", "VACUUM ANALYZE")
+            await execute(task, "ALTER TABLE acemq_jobs SET (autovacuum_enabled = false)", "VACUUM ANALYZE")
             for _ in range(10):  # from its sixth call on, a statement keeps its plan
                 await (await rare.enqueue(new_order())).wait()
-        await _fill(jobs, task.count, handle)
-        return await _work_off(jobs, task, meter)
+        await fill(jobs, task.count, handle)
+        return await work_off(jobs, task, meter)
 
 
-async def _work_off(jobs: Jobs, task: Task, meter: Meter) -> Figures:
+async def work_off(jobs: Jobs, task: Task, meter: Meter) -> Figures:
     async with jobs.work(task.queue, concurrency=task.prefetch):
         await meter.over.wait()
     meter.stop()  # again, now that the last end is recorded
@@ -127,8 +127,8 @@ async def _work_off(jobs: Jobs, task: Task, meter: Meter) -> Figures:
 
 async def enqueue(task: Task) -> Figures:
     order = new_order(task.size)
-    async with _jobs(task) as jobs:
-        handle = _define(jobs, task)
+    async with jobs_of(task) as jobs:
+        handle = define(jobs, task)
         await handle.enqueue(order)  # connects
         if task.batch == 1:
             return await pump(lambda: handle.enqueue(order.stamped()), task)
@@ -143,7 +143,7 @@ async def wake(task: Task) -> Figures:
         arrivals.hit(sent)
         started.set()
 
-    async with _jobs(task) as sending, _jobs(task) as working:
+    async with jobs_of(task) as sending, jobs_of(task) as working:
         sent, _ = (jobs.task("job", queue=task.queue)(handle) for jobs in (sending, working))
         async with working.work(task.queue):
             for _ in range(task.count):
@@ -166,8 +166,8 @@ async def idle(task: Task) -> Figures:
         return connection
 
     asyncpg.connect = connect_and_listen
-    async with _jobs(task) as jobs:
-        handle = _define(jobs, task)
+    async with jobs_of(task) as jobs:
+        handle = define(jobs, task)
         async with jobs.work(task.queue):
             await (await handle.enqueue(new_order())).wait()
             await asyncio.sleep(1)
@@ -180,23 +180,23 @@ async def idle(task: Task) -> Figures:
 
 async def fetch(task: Task) -> Figures:
     """Ten jobs at a time, while `task.waiting` wait and as many are archived. Half of those that wait are delayed."""
-    async with _jobs(task) as jobs:
-        handle = _define(jobs, task)
-        await _fill(jobs, _BATCH, handle)
-        await _pass_through(jobs, task, _BATCH)
-        await _fill(jobs, _BATCH, handle, handle.options(delay=timedelta(hours=1)))
-        await asyncio.gather(*(_multiply(task, table) for table in ("acemq_jobs", "acemq_jobs_done")))
+    async with jobs_of(task) as jobs:
+        handle = define(jobs, task)
+        await fill(jobs, _BATCH, handle)
+        await pass_through(jobs, task, _BATCH)
+        await fill(jobs, _BATCH, handle, handle.options(delay=timedelta(hours=1)))
+        await asyncio.gather(*(multiply(task, table) for table in ("acemq_jobs", "acemq_jobs_done")))
         return await _time_fetches(jobs, task, handle)
 
 
 async def fetch_by_lock(task: Task, *, is_lock: bool = True) -> Figures:
     """The same beside `task.waiting` older jobs of the same task, which one delayed job blocks."""
-    async with _jobs(task) as jobs:
-        handle = _define(jobs, task)
+    async with jobs_of(task) as jobs:
+        handle = define(jobs, task)
         first = await handle.options(lock="one", delay=timedelta(hours=1)).enqueue(new_order())
-        await _fill(jobs, task.waiting, handle.options(lock="one") if is_lock else handle.options(after=[first]))
-        await _fill(jobs, _BATCH, handle)
-        await _execute(task, "VACUUM ANALYZE")
+        await fill(jobs, task.waiting, handle.options(lock="one") if is_lock else handle.options(after=[first]))
+        await fill(jobs, _BATCH, handle)
+        await execute(task, "VACUUM ANALYZE")
         return await _time_fetches(jobs, task, handle)
 
 
@@ -206,15 +206,15 @@ async def fetch_by_dependants(task: Task) -> Figures:
 
 async def _time_fetches(jobs: Jobs, task: Task, handle: Any) -> Figures:
     took: list[float] = []
-    await _execute(task, "CHECKPOINT")
+    await execute(task, "CHECKPOINT")
     for _ in range(task.count):
-        took.append(await _pass_through(jobs, task, 10))
-        await _fill(jobs, 10, handle)
+        took.append(await pass_through(jobs, task, 10))
+        await fill(jobs, 10, handle)
     hundredths = quantiles(took, n=100)
     return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
 
-async def _pass_through(jobs: Jobs, task: Task, count: int) -> float:
+async def pass_through(jobs: Jobs, task: Task, count: int) -> float:
     """Fetch, start and archive jobs. Return the seconds that the fetch took."""
     request = JobFetchRequest(
         fetch_id="bench", worker="bench", queues=(task.queue,), tasks=frozenset({"job"}), most=count, lease=_LEASE
@@ -230,7 +230,7 @@ async def _pass_through(jobs: Jobs, task: Task, count: int) -> float:
     return took
 
 
-async def _multiply(task: Task, table: str) -> None:
+async def multiply(task: Task, table: str) -> None:
     """Copy the rows of a table until it has `task.waiting`. Enqueueing and running them would take minutes."""
     changed = {"id": "lpad(copy::text, 8, '0') || substr(id, 9)", "due_at": "due_at + copy"}
     async with _connected(task) as connection:

@@ -6,7 +6,7 @@ from statistics import median
 
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.values import JobFetchRequest, Snooze, Start
-from benches.clients.acemq_jobs import _define, _execute, _fill, _jobs, _multiply, _pass_through  # pyright: ignore[reportPrivateUsage]
+from benches.clients.acemq_jobs import define, execute, fill, jobs_of, multiply, pass_through
 from benches.order import now
 from benches.running import Arrivals, Figures, Task, serve
 
@@ -21,7 +21,7 @@ async def signal(task: Task) -> Figures:
         arrivals.hit(await job.wait_for("approval", int))
         has_continued.set()
 
-    async with _jobs(task) as sending, _jobs(task) as working:
+    async with jobs_of(task) as sending, jobs_of(task) as working:
         sent, _ = (jobs.task("job", queue=task.queue)(handle) for jobs in (sending, working))
         async with working.work(task.queue):
             for _ in range(task.count):
@@ -34,18 +34,18 @@ async def signal(task: Task) -> Figures:
 
 async def fetch(task: Task) -> Figures:
     """Ten jobs at a time, while `task.waiting` of the same task are suspended."""
-    async with _jobs(task) as jobs:
-        handle, is_database = _define(jobs, task), task.url.startswith("postgresql")
+    async with jobs_of(task) as jobs:
+        handle, is_database = define(jobs, task), task.url.startswith("postgresql")
         for _ in range(1 if is_database else task.waiting // _BATCH):
-            await _fill(jobs, _BATCH, handle)
+            await fill(jobs, _BATCH, handle)
             await _suspend(jobs, task)
         if is_database:
-            await _multiply(task, "acemq_jobs")
-            await _execute(task, "CHECKPOINT")
+            await multiply(task, "acemq_jobs")
+            await execute(task, "CHECKPOINT")
         took: list[float] = []
         for _ in range(task.count):
-            await _fill(jobs, 10, handle)
-            took.append(await _pass_through(jobs, task, 10))
+            await fill(jobs, 10, handle)
+            took.append(await pass_through(jobs, task, 10))
     return {"p50_ms": round(median(took) * 1_000, 3)}
 
 
