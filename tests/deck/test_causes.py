@@ -84,14 +84,14 @@ async def test_two_faults_of_one_task_and_class_have_different_rows(jobs):
 
 async def test_the_overview_forgets_the_error_of_a_purged_letter_whose_preview_has_its_body(calm_shop, amy):
     await calm_shop.dead_letter(1, "old")
-    calm_shop.raises = "the bank is away"
+    calm_shop.raises = "the bank is down"
     (id,) = await calm_shop.dead_letter(1, "new")
-    assert "the last: CardDeclined: the bank is away" in (await amy.open()).text
+    assert "the last: CardDeclined: the bank is down" in (await amy.open()).text
     preview = await amy.open("acts/purge-messages", source="orders.dlq", id=id)
     assert ("card 4111" in preview.text, "Failed" in preview.text) == (True, True)
     await confirm(amy, preview, "purge 1")
     overview = await amy.open()
-    assert ("orders.dlq has 1 message" in overview.text, "the bank is away" in overview.text) == (True, False)
+    assert ("orders.dlq has 1 message" in overview.text, "the bank is down" in overview.text) == (True, False)
 
 
 async def test_the_health_of_a_process_leads_to_its_halt(calm_shop, amy):

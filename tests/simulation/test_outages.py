@@ -1,4 +1,4 @@
-"""A partition goes on by itself after a drawn outage of hours."""
+"""A partition continues automatically after a drawn outage of hours."""
 
 import re
 

@@ -11,7 +11,7 @@ from .errors import error_code, is_lock_timeout
 
 WAIT_SECONDS = 1
 _TIMEOUTS_OF_POSTGRESQL = ("55P03", "57014")
-"""The second is that of a `statement_timeout`, which may be even shorter."""
+"""The codes of `lock_timeout`, and of a `statement_timeout`, which may be even shorter."""
 
 
 class MySqlSession(msgspec.Struct, frozen=True):

@@ -47,7 +47,7 @@ from acemq.jobs.values import (
 JOBS_PER_TRANSACTION = 100
 SLOWEST_PER_SECOND = 0.001
 _PERSONAL_FIELDS = ("tag", "created_by", "group", "lock", "error")
-"""Their values could name a person, and the audit outlasts the jobs."""
+"""The values of these filters could name a person, and the audit outlasts the jobs."""
 
 
 class DeadJobs:

@@ -143,7 +143,7 @@ def name_and_number(entry: str) -> tuple[str, int]:
 
 
 def count_signals_for(name: str, steps: Entries) -> int:
-    """Their numbers have no gaps."""
+    """Count the signals of one name by bisection, since their numbers have no gaps."""
     return bisect_left(range(len(steps)), True, key=lambda number: signal_entry(name, number + 1) not in steps)
 
 

@@ -49,9 +49,9 @@ class JobWait(msgspec.Struct, frozen=True):
     jobs: int | None = None
     """The number of jobs for which it waits."""
     done: int = 0
-    """So many of these jobs have succeeded."""
+    """The number of these jobs that have succeeded."""
     dead: int = 0
-    """So many of these jobs are dead."""
+    """The number of these jobs that are dead."""
 
     @property
     def signal_names(self) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ class JobUpdate(msgspec.Struct, frozen=True):
     note: str | None = None
     """`percent` and `note` are the last report of `job.progress`."""
     done: int = 0
-    """So many of the awaited jobs have succeeded."""
+    """The number of awaited jobs that have succeeded."""
     dead: int = 0
     total: int = 0
 

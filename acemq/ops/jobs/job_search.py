@@ -59,7 +59,7 @@ def error_in(where: Sequence[str] | None) -> str | None:
     if not where:
         return None
     if len(where) > 1 or (form := _ERROR_FILTER.fullmatch(where[0])) is None:
-        raise ConfigurationError("dead jobs take one filter of the form error~TEXT; write it like error~503")
+        raise ConfigurationError("dead jobs take one filter of the form error~TEXT; write it like 'error~HTTP 503'")
     return form[1]
 
 

@@ -123,7 +123,7 @@ class PulledMarks:
             await settle_marks(self._env, await self._pull(), Verb.ACCEPT)
 
     def _may_pass(self, error: AcemqError) -> bool:
-        """Whether the cause of an error can end by itself. If not, the partition goes on without marks."""
+        """Whether the cause of an error is temporary. If not, the partition continues without marks."""
         if isinstance(error, AccessDenied | AuthenticationError | ConfigurationError):
             log.warning("%s cannot be used, so restarts of its partition can count as crashes: %s", self.name, error)
             self._is_usable = False

@@ -146,7 +146,7 @@ class ConsumerChannel(DeliveryChannel):
         self.was_cancelled = False
         """The broker has cancelled the consumer, because the queue was deleted or its leader has moved."""
         self.prefetch = subscription.prefetch
-        """That of its last consumer. It is above that of the subscription after `prefetch_mark.take_at_once`."""
+        """The prefetch of the channel's last consumer, which `take_at_once` raises above that of the subscription."""
         self._subscription = subscription
         self._consumer_tag = subscription.name
         self._registrations = 0

@@ -67,7 +67,7 @@ class PrefetchMark:
         """Call this before the channel consumes. Return how many messages it must take at once, or 0 for as usual."""
         connection = channel.connection
         if channel.has_consumed and not channel.took_at_once:
-            return 0  # It goes on after a pause, so the mark is still its own.
+            return 0  # It continues after a pause, so the mark is still its own.
         found = await _read(connection, self._queue)
         marked = _value_of(found)
         if marked > self._prefetch:
@@ -108,7 +108,7 @@ class PrefetchMark:
 
 
 async def take_at_once(channel: ConsumerChannel, count: int) -> None:
-    """Consume so many messages, and no further ones.
+    """Consume `count` messages, and no further ones.
 
     A quorum queue returns deliveries that are on their way to a cancelled consumer, and they would pass the others. So
     the cancel waits until the prefetch is full. No delivery is settled meanwhile, as the engine has not got any.
@@ -171,7 +171,7 @@ async def _exists(connection: AmqpConnection, name: str) -> bool:
 async def _change(
     connection: AmqpConnection, queue: str, found: _Parts, wanted: _Parts, has_lock: Callable[[], bool]
 ) -> None:
-    """`has_lock`: once that is false, the mark belongs to the next consumer."""
+    """Replace the mark. Stop when `has_lock()` is false, as the mark then belongs to the next consumer."""
     if found == wanted:
         return
     async with _in_time(prefetch_mark_name(queue, _MARK)), connection.temporary_channel() as channel:

@@ -11,7 +11,7 @@ from acemq.jobs import Actor, Breaker, Failure, JobContext, Place, Rate, current
 from acemq.jobs.values import GROUP_HEADER
 from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
 from acemq.ops.jobs.jobs import enqueue
-from tests.jobs.worker.each_store import bench  # noqa: F401
+from tests.jobs.worker.each_store import bench as bench
 
 THOUSAND = Rate(1_000, per=60)
 HOUR = timedelta(hours=1)
@@ -195,7 +195,7 @@ def test_a_damaged_header_counts_as_missing(text):
 
 
 @pytest.mark.full
-async def test_a_busy_group_is_served_at_once_beside_many_held_ones_and_a_new_one_soon(bench):  # noqa: F811
+async def test_a_busy_group_is_served_at_once_beside_many_held_ones_and_a_new_one_soon(bench):
     limits = {"group_rates": {"t": THOUSAND}}
     names = [f"held {number}" for number in range(1_300)]
     await bench.insert(*(bench.job(headers={GROUP_HEADER: name}) for name in names))

@@ -23,7 +23,7 @@ class RecentStarts:
 
     def room(self, rate: Rate, now: datetime) -> int:
         """Return how much of the rate is left."""
-        if self._excess is not None and self._excess[0] >= rate.starts and self._excess[1] > now:
+        if self._end_of_excess(rate, now) is not None:
             return 0
         starts = self._starts
         while starts and starts[0][1] + rate.per <= now:
@@ -34,15 +34,20 @@ class RecentStarts:
         """Return when a rate that is used up allows a start again."""
         if self.room(rate, now):
             return None
-        if self._excess is not None and self._excess[0] >= rate.starts and self._excess[1] > now:
-            return self._excess[1]
-        return self._end_of_period(rate)
+        return self._end_of_excess(rate, now) or self._end_of_period(rate)
 
     def count(self, rate: Rate, cost: int, now: datetime) -> None:
         excess = cost - self.room(rate, now)
         self._starts.append((self._next_number, now))
         self._next_number += cost
         self._excess = (rate.starts, self._end_of_period(rate) + time_for_excess(rate, excess)) if excess > 0 else None
+
+    def _end_of_excess(self, rate: Rate, now: datetime) -> datetime | None:
+        """Return the end of the hold for an excess, if it still lasts. A higher rate ends it."""
+        if self._excess is None:
+            return None
+        exceeded, until = self._excess
+        return until if exceeded >= rate.starts and until > now else None
 
     def _end_of_period(self, rate: Rate) -> datetime:
         place = bisect_right(self._starts, self._next_number - rate.starts, key=itemgetter(0))
@@ -55,7 +60,7 @@ class StartTimes:
     def __init__(self) -> None:
         self.windows: defaultdict[str, RecentStarts] = defaultdict(RecentStarts)
         self.held_until: dict[str, datetime] = {}
-        """By key. A new rate ends the hold of a task or queue, but not that of a group."""
+        """The end of each hold, by the key of its rate. A new rate ends a hold, except that of a group."""
         self._groups_kept_until: dict[str, datetime] = {}
 
     def admit(self, queue: JobQueueRow, start: Start, now: datetime) -> bool:
@@ -152,9 +157,8 @@ class FetchAllowance:
         return due
 
     def _has_room(self, limit: RateLimit) -> bool:
-        return (self._starts.windows.get(limit.key) or RecentStarts()).room(limit.rate, self._now) > self._taken[
-            limit.key
-        ]
+        window = self._starts.windows.get(limit.key) or RecentStarts()
+        return window.room(limit.rate, self._now) > self._taken[limit.key]
 
     def _limits_of(self, queue: JobQueueRow, task: str) -> list[RateLimit]:
         return [limit for limit in (queue.limit, self._of_tasks.get(task)) if limit is not None]

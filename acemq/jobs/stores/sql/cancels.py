@@ -46,7 +46,7 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
 
 
 def cancel_unstarted(tx: JobTransaction, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
-    """It waits for no row, as the others would stay locked meanwhile."""
+    """Cancel the jobs that have not started. Locked rows are skipped, as a wait would keep the others locked."""
     j = tx.tables.jobs
     found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, ids))), skip=True)
     rows = [row for row in found if row["state"] <= PENDING and not row["fence"] and row["cancel_at"] is None]

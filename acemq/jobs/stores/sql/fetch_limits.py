@@ -51,10 +51,10 @@ class FetchLimits:
         self._tx, self._wanted = tx, wanted
         self._starts: dict[str, int] = {}
         self._costs: Counter[str] = Counter()
-        """By the key of a rate, what the chosen jobs take of it. `_starts` has what it allows."""
+        """How much of each rate the chosen jobs take. `_starts` has how much it allows."""
         self._with_costs: set[str] = set()
         self.held_groups: dict[str, HeldGroups] = {}
-        """By queue, if one of its tasks has a group rate."""
+        """The held groups of each queue in which a task has a group rate."""
         self.next_starts: list[int] = []
         """The times at which the rate limits allow more starts."""
         self.used_up: set[str] = set()
@@ -171,7 +171,7 @@ def _group_rate_of(job: Row) -> Rate | None:
 
 
 def is_taken(tx: JobTransaction) -> sa.ColumnElement[bool]:
-    """Fetched or running, in the words of the index."""
+    """Select the jobs that are fetched or running, with the condition that the index has."""
     state = tx.tables.jobs.c.state
     if tx.dialect in ("mysql", "mariadb"):
         return state.in_([1, 2])

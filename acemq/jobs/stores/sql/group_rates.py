@@ -74,7 +74,7 @@ def read_holds(tx: JobTransaction, groups: Iterable[QueueGroup]) -> dict[QueueGr
 
 
 def write_holds(tx: JobTransaction, ends: Mapping[QueueGroup, int]) -> None:
-    """It shortens no hold."""
+    """Hold each group until its time, unless it is already held for longer."""
     s = tx.tables.starts
     kept = to_microseconds(ENDED_HOLD_KEPT)
     rows = [
@@ -97,7 +97,7 @@ class GroupStarts:
     """Counts the starts of one transaction toward their groups, whose keys it locks."""
 
     def __init__(self, tx: JobTransaction, wanted: Mapping[tuple[QueueGroup, Rate], int]) -> None:
-        """`wanted`: the cost of all jobs of the group."""
+        """`wanted` has the total cost of the jobs that each group wants to start."""
         self._tx = tx
         groups = {group for group, _ in wanted}
         self._keys = _lock(tx, {key_of(group) for group in groups})

@@ -60,7 +60,7 @@ class Turns:
         self.cursors: dict[Lane, tuple[int, int]] = {}
         """The number of the last move, and its turn."""
         self.pauses: defaultdict[tuple[str, frozenset[str]], WalkPause] = defaultdict(WalkPause)
-        """By queue, and by the tasks of the worker."""
+        """The pause between two walks, for each queue and each set of tasks that a worker serves."""
         self._moves = count()
         self._next_sweeps: dict[tuple[str, ...], float] = {}
 

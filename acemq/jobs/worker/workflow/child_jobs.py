@@ -75,7 +75,7 @@ class AwaitedJobs:
         elif not children.dead:
             self.end = WaitEnd()
         elif cancelled := [job.id for job in children.dead if is_cancelled_with(self._journal.job.id, job)]:
-            # As outcomes, they would let a requeued workflow go on for good with a part of its results.
+            # If they counted as outcomes, a requeued workflow would finish with only some of its results.
             more = len(cancelled) - MAX_NAMED_CHILDREN
             raise FatalError(
                 f"wait {self._wait!r}: the cancel of this job has also cancelled {len(cancelled):,} of its children; "

@@ -44,7 +44,7 @@ class HeldTurns[K]:
 
     @property
     def next_try_at(self) -> float:
-        """It is infinite if no try is planned, or if a turn has to end first."""
+        """The time of the next try. It is infinite if none is planned, or if a turn has to end first."""
         line = self._line
         while line and self._places.get(line[0][2]) != line[0][1]:
             heappop(line)

@@ -107,7 +107,7 @@ class GroupRateScenarios(JobStoreHooks):
                 assert not await _run(bench, limits, queues=queue)
                 await bench.forward(SECOND)
 
-    @job_scenario("J-282", "a period exceeds a rate by less than one job, whatever the costs", "group_rates")
+    @job_scenario("J-282", "a period exceeds a rate by less than one job, for any costs", "group_rates")
     async def test_j282_any_costs(self, bench: Bench) -> None:
         chance = random.Random(282)
         for queue, limits in (("q", OF_GROUPS), ("r", OF_TASKS)):
