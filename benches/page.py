@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches import backup, children, distant, drivers, growth
+from benches import backup, children, distant, drivers, group_rates, growth
 from benches.results import Results, Spread, read, shown, two_digits
 from benches.targets import Target, Verdict
 
@@ -199,6 +199,7 @@ _MAIN = {
     "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
     "backup": {each.name: f"During a backup, {each.name}" for each in backup.TARGETS if each.promised},
     "children": {each.name: f"Children: {each.name}" for each in children.TARGETS},
+    "group_rates": {each.name: each.name.partition(", of ")[0] for each in group_rates.TARGETS},
     "growth": _goals_of(growth.TARGETS),
     "ordered": {
         "consume, 8 partitions, 1,000 keys, a handler of 20 ms, concurrency=128, of the default": (

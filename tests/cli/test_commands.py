@@ -698,7 +698,7 @@ def test_the_library_does_not_import_what_only_the_command_needs() -> None:
 def test_the_console_script_is_installed() -> None:
     script = Path(sys.executable).parent / "acemq"
     done = subprocess.run([script, "--version"], capture_output=True, text=True, check=True, env={**os.environ})
-    assert re.fullmatch(r"acemq \d+\.\d+\.\d+\n", done.stdout)
+    assert re.fullmatch(r"acemq \d+\.\d+\.\d+(\.dev\d+)?\n", done.stdout)
 
 
 def test_every_exit_code_is_reached_by_a_test() -> None:

@@ -228,7 +228,7 @@ async def test_wrong_usage_changes_nothing_and_says_what_to_do(jobs, dead):
         "edit ID --now": "requeue",
         "edit ID --now --delay 1h": "exclude each other",
         "enqueue send": "--app",
-        f"enqueue sned {APP}": "the tasks are: send, ship",
+        f"enqueue sned {APP}": "the tasks are: refund, send, ship",
         f"enqueue send {APP}": "its parameters are: to, token",
         f"enqueue send {APP} --set to=5": "do not fit",
         "cancel --yes": "no jobs are selected",
