@@ -168,7 +168,8 @@ async def test_a_function_with_once_waits_for_room(shop, role):
     async def flow(job: JobContext) -> None:
         await job.step("bill", bill)
 
-    task = shop.app.jobs().task("bill", retry=NO_RETRY)(flow if role == "step" else bill)
+    retry = NO_RETRY if role == "step" else RetryPolicy.fixed(2, delay=3_600)  # A single attempt is never repeated.
+    task = shop.app.jobs().task("bill", retry=retry)(flow if role == "step" else bill)
     await shop.app.create_tables()
     async with shop.app.lifespan():
         handle = await task.enqueue()

@@ -278,7 +278,7 @@ async def test_a_job_that_has_waited_long_is_named_and_can_be_cancelled(shop, sh
     imports = Imports(shop, url="memory://")
     imports.queue.consume()(imports.load)
 
-    @imports.app.jobs().task("load", retry=RetryPolicy.none())
+    @imports.app.jobs().task("load", retry=RetryPolicy.fixed(2, delay=3_600))
     @imports.app.once()
     async def load(number: int, session: shop.Session) -> None:
         await imports.write(number, session)

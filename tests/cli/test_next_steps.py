@@ -68,7 +68,9 @@ class Shop:
         engine = sync_engine(self.database)  # A command disposes of the engine of its `App`.
         self.processes.callback(engine.dispose)
         app = App(self.url, control="all", close_timeout=1, database=engine if self.app_has_database else None)
-        jobs = Jobs(DbJobStore(self.database, **options), **options)
+        store = DbJobStore(self.database, **options)
+        self.processes.push_async_callback(store.close)  # `create_tables` opens it without its `Jobs`.
+        jobs = Jobs(store, **options)
         self.processes.push_async_callback(jobs.close)
         app.declare(Topology().queue("orders", dead_letter=True))
         app.relay(DbOutboxStore(engine, max_attempts=2), interval=MOMENT)
