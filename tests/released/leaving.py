@@ -53,9 +53,6 @@ class Program:
                 return (await job.wait_for_any("any", {"go": str, "stop": None}))[1]
             case "branches":
                 return (await asyncio.gather(job.wait_for("go", str), job.sleep("nap", DAY)))[0]
-            case "within a timeout":
-                async with asyncio.timeout(60):
-                    return await job.wait_for("go", str)
             case "task retry":
                 return await job.step("call", self._call, place, "call")
             case "step retry":

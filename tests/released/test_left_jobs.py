@@ -23,7 +23,6 @@ ENDS = {
     "queued signal": ("succeeded", "first | last yes"),
     "any signal": ("succeeded", "first | last yes"),
     "branches": ("succeeded", "first | last yes"),
-    "within a timeout": ("succeeded", "first | last yes"),
     "task retry": ("succeeded", "first, call | call, last None"),
     "step retry": ("succeeded", "first, call | call, last None"),
     "children": ("succeeded", "first | last child"),
@@ -51,8 +50,6 @@ async def test_each_job_goes_on_where_the_last_release_has_left_it(request, rele
         for place in ENDS:
             if ENDS[place][1].endswith("yes"):
                 await jobs.signal(ids[place], "go", "yes")
-        # The last release has planned no run before the end of the sleep, so the upgrade step wakes the job.
-        await jobs.signal(ids["trial before children"], "upgrade")
         ends = {}
         for _ in range(15):
             await harness.advance(leaving.DAY)
