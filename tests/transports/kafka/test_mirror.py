@@ -13,7 +13,7 @@ from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
-MANUAL = Path(__file__).parents[3] / "docs/reference/behaviour/kafka.md"
+MANUAL = Path(__file__).parents[3] / "docs/transports/kafka.md"
 
 
 class Books:
