@@ -5,7 +5,6 @@ from flask import Flask, current_app
 
 from acemq.jobs import JobContext, Jobs
 
-# [jobs]
 web, jobs = Flask("shop"), Jobs(os.environ["ACEMQ_JOBS_URL"])
 
 

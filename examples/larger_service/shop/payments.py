@@ -8,7 +8,6 @@ from shop.container import from_dishka
 from shop.models import Payment
 
 
-# [handler]
 @app.consume("payments", Payment)
 @app.once(failures_to="payments.failed")
 async def charge(
