@@ -2,8 +2,8 @@
 
 Zensical runs no hooks. So this program writes the finished Markdown into a build folder, and runs Zensical there.
 A mark such as `<!-- site: command-list -->` becomes that table of `docs.tables`. Each name of the API gets a page with
-its signature and docstrings, except for the errors, which share one. The search gets the glossary's other names
-of each guide.
+its signature and docstrings, except for the errors, which share one. The search gets the other names of each
+guide from `other_names.toml`.
 """
 
 import html
@@ -72,9 +72,8 @@ CODE = re.compile(r"`[^`]+`")
 CONTRACT = re.compile(r" \(fixtures/wire/CONTRACT\.md[^)]*\)")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
 FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
-"""A name and its module on the first page of the reference. The site links it to its signature."""
-OTHER_NAMES = re.compile(r"^\| ([^|]+) \| \[[^|]+\]\(\.\./(\S+?)(?:/index)?\.md(#\S+)?\) \|$", re.MULTILINE)
-"""A row of "Other names" in the glossary: the names, the page and its section."""
+"""A name and its module in a table of the reference. The site links it to its signature."""
+PAGE_ENDING = re.compile(r"(?:/index)?\.md")
 API_WARNING = re.compile(r"^(griffe|mkdocstrings\w*): ", re.MULTILINE)
 """A warning about a signature or a docstring. Zensical prints it, but ends with 0 even in strict mode."""
 
@@ -185,17 +184,21 @@ def _finish_search_index(file: Path) -> None:
     """Let the search find each guide by its other names. `assets/search.js` ranks them like its heading."""
     index = json.loads(file.read_text())
     sections = {section["location"]: section for section in index["items"]}
-    for names, page, anchor in OTHER_NAMES.findall((DOCS / "reference/glossary.md").read_text()):
-        section = sections[f"{page}/{anchor}"]
-        section["names"] = names.split(", ")
+    for place, names in other_names().items():
+        section = sections[PAGE_ENDING.sub("/", place)]
+        section["names"] = names
         # Zensical searches in the text. Its tags are only filters.
-        section["text"] += f"<p>Other names: {html.escape(names, quote=False)}</p>"
+        section["text"] += f"<p>Other names: {html.escape(', '.join(names), quote=False)}</p>"
     # The page of a name begins with an empty section, which would be a second hit beside the one for its heading.
     for name in NAMES:
         del sections[f"{page_of(name).removesuffix('.md')}/"]
-    # The tables of other names would be a hit for nearly every query.
-    index["items"] = [section for place, section in sections.items() if not place.startswith("reference/glossary/#")]
+    index["items"] = list(sections.values())
     file.write_text(json.dumps(index))
+
+
+def other_names() -> dict[str, list[str]]:
+    """Return the synonyms of pages and sections, by places such as `guide/app.md#run-it`."""
+    return tomllib.loads((DOCS / "other_names.toml").read_text())
 
 
 def _remove_contract_references(site: Path) -> None:
