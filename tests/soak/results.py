@@ -131,7 +131,7 @@ def origin_of(runs):
     return (
         f"Measured on {each(run.date for run in runs)} at {each(f'`{run.commit}`' for run in runs)}, "
         f"with {each(run.database for run in runs)} as the database, "
-        f"on {each(str(run.cpus) for run in runs)} processors."
+        f"on {each(str(run.cpus) for run in runs)} CPUs."
     )
 
 

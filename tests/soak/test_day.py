@@ -41,7 +41,7 @@ def test_the_table_says_what_a_figure_leaves_out_on_one_broker(tmp_path):
 def test_the_manual_names_each_commit_at_which_a_run_was_measured():
     days = [day_on("Redis 8", commit=commit) for commit in ("abc", "def", "abc")]
     assert origin_of(days) == (
-        "Measured on 2026-01-01 at `abc` or `def`, with PostgreSQL 15 as the database, on 2 processors."
+        "Measured on 2026-01-01 at `abc` or `def`, with PostgreSQL 15 as the database, on 2 CPUs."
     )
 
 
