@@ -43,13 +43,6 @@ async def test_a_withdrawn_document_makes_no_further_call(module, clients):
     async with JobsHarness(module.jobs) as h:
         handle = await module.translate.enqueue("acme", ["busy"])
         await h.advance(60)
-        await module.withdraw(handle.id)
+        await module.jobs.cancel(handle.id, by="customer", children=True)
         await h.advance(3_600)
     assert (module.asked, clients.calls) == (["busy"], [])
-
-
-@pytest.mark.full
-async def test_the_summary_covers_all_parts(module):
-    async with JobsHarness(module.jobs) as h:
-        await h.run(handle := await module.check_all.enqueue(1_010))
-        assert await handle.result() == 505

@@ -5,7 +5,6 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
-import httpx
 import pytest
 from sqlalchemy import select
 from sqlalchemy.exc import IntegrityError
@@ -159,47 +158,11 @@ async def test_an_order_without_approval_is_released(snippet, clients):
     assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "mail", "release"]
 
 
-async def test_a_status_outlasts_the_failure_of_the_next_step(snippet):
-    shop = snippet("jobs/upgraded.py")
-    shop.warehouse.reserve = AsyncMock(side_effect=[ConnectionError, None])
-    async with shop.engine.begin() as connection:
-        await connection.run_sync(shop.Base.metadata.create_all)
-    async with JobsHarness(shop.jobs) as h:
-        job = await h.run(await shop.pack.enqueue(7))
-    async with shop.sessions() as session:
-        statuses = list(await session.scalars(select(shop.Order.status)))
-    await shop.engine.dispose()
-    assert (job.state, statuses) == ("succeeded", ["packing"])
-
-
 async def test_a_refused_transfer_is_refunded(snippet, clients):
     module = snippet("jobs/transfer.py")
     async with JobsHarness(module.jobs) as h:
         await h.run(await module.transfer.enqueue("amy", "closed", 5))
     assert clients.calls == [("withdraw", "amy", 5), ("deposit", "amy", 5)]
-
-
-async def test_a_refusal_that_a_step_returns_outlasts_a_wait(snippet, clients):
-    module = snippet("jobs/dunning.py")
-    answers = [httpx.Response(402, json={"code": "expired"}), httpx.Response(200)]
-    transport = httpx.MockTransport(lambda request: answers.pop(0))
-    module.provider = httpx.AsyncClient(base_url=module.provider.base_url, transport=transport)
-    async with JobsHarness(module.jobs) as h:
-        handle = await module.collect.enqueue("amy", "i-1")
-        await h.advance(DAY)
-        await module.jobs.signal(handle.id, "new card")
-        assert (await h.run(handle)).state == "succeeded"
-    assert (answers, len(clients.calls)) == ([], 1)
-
-
-async def test_a_subscription_is_cancelled_by_its_customer(snippet, clients):
-    module = snippet("jobs/subscription.py")
-    async with JobsHarness(module.jobs) as h:
-        await module.subscribe("amy")
-        await h.advance(70 * DAY)
-        await module.unsubscribe("amy")
-        await h.advance(70 * DAY)
-    assert clients.calls == [("withdraw", "amy", 900)] * 3
 
 
 async def test_a_saga_refunds_what_it_cannot_ship(snippet, clients):

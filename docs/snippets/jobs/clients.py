@@ -80,9 +80,6 @@ class Library:
     async def save(self, tenant: str, texts: list[str | None]) -> None:
         calls.append(("save", tenant, texts))
 
-    async def is_valid(self, row_id: int) -> bool:
-        return row_id % 2 == 0
-
 
 library = Library()
 mailer, phone, payments, warehouse = Mailer(), Phone(), Payments(), Warehouse()

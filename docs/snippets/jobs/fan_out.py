@@ -51,33 +51,3 @@ async def translate(job: JobContext, tenant: str, pages: list[str]) -> None:
 async def follow(job_id: str) -> None:
     async for update in translate.handle(job_id).watch():
         print(f"{update.state}: {update.done} of {update.total}")
-
-
-# [withdraw]
-async def withdraw(job_id: str) -> None:
-    await jobs.cancel(job_id, by="customer", children=True)
-
-
-# [row]
-@jobs.task("row.check.v1", queue="rows", keep_result=DAY)
-async def check_row(row_id: int) -> bool:
-    return await library.is_valid(row_id)
-
-
-# [summary]
-@jobs.task("rows.part.v1", retry_after_crash=True, keep_result=DAY)
-async def check_part(job: JobContext, first: int, end: int) -> int:
-    calls = [check_row.call(row_id) for row_id in range(first, end)]
-    children = await job.step("start", jobs.enqueue_many, calls)
-    outcomes = await job.wait_for_jobs("rows", children, return_exceptions=True)
-    return outcomes.count(True)
-
-
-@jobs.task("rows.all.v1", retry_after_crash=True, keep_result=DAY)
-async def check_all(job: JobContext, rows: int) -> int:
-    calls = [
-        check_part.call(first, min(first + 1_000, rows))
-        for first in range(0, rows, 1_000)
-    ]
-    parts = await job.step("start", jobs.enqueue_many, calls)
-    return sum(await job.wait_for_jobs("parts", parts))
