@@ -16,6 +16,7 @@ from acemq import DbOutboxStore, Topology
 from acemq._drivers.sql.notifying import notify_later_on
 from acemq._drivers.sql.statements import TableNames
 from acemq.jobs import JobContext, Jobs
+from acemq.transports.memory import MemoryBroker
 from acemq.transports.sql.notifications import channel_of
 from tests.drivers.open_writers import open_writers
 from tests.stores.relaying import drained, record
@@ -211,6 +212,33 @@ async def test_a_notification_that_fails_after_the_commit_costs_one_poll(engine,
         async with mq.outbox(outbox).relay(interval=NEVER):
             await drained(outbox)
         assert len(await mq.pull_many("q", int, most=10)) == 1
+
+
+@ASYNC_DRIVERS
+async def test_a_writer_wakes_the_relay_of_its_own_process_and_notifies_no_other(engine, outbox, admin):
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("q"))
+        async with hearing(admin, outbox._channel) as heard, mq.outbox(outbox).relay(interval=NEVER):
+            await drained(outbox)
+            for number in range(3):
+                async with AsyncSession(engine) as session, session.begin():
+                    await outbox.add(record(f"m-{number}", key="k"), session)
+                    await asyncio.sleep(0.1)  # A relay that is woken before the commit would find nothing.
+                await drained(outbox)
+        assert heard == []
+        assert len(await mq.pull_many("q", int, most=10)) == 3
+    async with hearing(admin, outbox._channel) as heard, engine.begin() as connection:
+        await outbox.add(record("after the relay's end"), connection)
+    assert heard == ["notified"]
+
+
+async def test_a_writer_notifies_the_others_while_its_own_relay_has_no_broker(engine, outbox, admin):
+    async with acemq.connect("memory://blocked") as mq, mq.outbox(outbox).relay(interval=0.05) as relay:
+        MemoryBroker.named("blocked").block("disk alarm")
+        await until(lambda: relay.state == "held_up")
+        async with hearing(admin, outbox._channel) as heard, engine.begin() as connection:
+            await outbox.add(record("a"), connection)
+    assert heard == ["notified"]
 
 
 @pytest.mark.full

@@ -17,6 +17,7 @@ PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`,
 import re
 from collections.abc import Sequence
 from datetime import timedelta
+from enum import Enum, auto
 from functools import lru_cache, partial
 from itertools import pairwise
 from typing import NamedTuple
@@ -26,7 +27,7 @@ from sqlalchemy.engine import Dialect
 
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq._drivers.sql.notifying import notifying
+from acemq._drivers.sql.notifying import UNSENT, notifying
 from acemq.core.topology.names import ordered_queue_of
 from acemq.stores import OutboxRecord
 from acemq.stores.outbox import DUE_TOLERANCE
@@ -71,6 +72,25 @@ class KeyLocks(NamedTuple):
     of_group: int
 
 
+class Notifying(Enum):
+    """When an insert on PostgreSQL notifies. If it returns `UNSENT`, its caller wakes a relay after the commit."""
+
+    NEVER = auto()
+    AT_ONCE = auto()
+    IF_ALONE = auto()
+    LATER = auto()
+
+    def returned(self, channel: str | None) -> str:
+        """Return the SQL expression that the insert selects for each new row."""
+        match self:
+            case Notifying.NEVER:
+                return "seq"
+            case Notifying.LATER:
+                return f"'{UNSENT}'"
+            case _:
+                return notifying(f"'{channel}'", "''", can_wait=self is Notifying.IF_ALONE)
+
+
 class OutboxInserts:
     """The statements for one table in one schema."""
 
@@ -80,18 +100,16 @@ class OutboxInserts:
         slots: Table,
         dialect: Dialect,
         kind: DatabaseKind,
-        channel: str | None,
         schema: str | None,
-        *,
-        can_wait: bool,
+        when: Notifying,
+        channel: str | None,
     ) -> None:
-        """`can_wait`: whether the caller can notify after its commit. It must do so if an insert returns `UNSENT`."""
         self._kind = kind
         self._name = table.fullname
         self._first_group = stable_hash("groups", table.schema or "", table.name) // KEY_GROUPS * KEY_GROUPS
         self._table = quoted_name(table, dialect, schema)
         self._slots = quoted_name(slots, dialect, schema)
-        self._returned = notifying(f"'{channel}'", "''", can_wait=can_wait) if channel else "seq"
+        self._returned = when.returned(channel)
         self._sql = partial(typed_statement, table, kind)
         self._values = _VALUES
         if kind == "mysql":

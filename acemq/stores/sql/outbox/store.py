@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
 from acemq._drivers.sql.address import endpoint_of
-from acemq._drivers.sql.commits import CommitNotifier, Committer
+from acemq._drivers.sql.commits import CommitNotifier, Committer, wake_after_commit
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
@@ -43,9 +43,10 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
-from acemq.stores.sql.outbox.inserts import OutboxInserts
+from acemq.stores.sql.outbox.inserts import Notifying, OutboxInserts
 from acemq.stores.sql.outbox.leases import Leased, Mark, RowLeases
 from acemq.stores.sql.outbox.operator_calls import OutboxOperatorCalls
+from acemq.stores.sql.outbox.own_relays import OwnRelay, OwnRelays
 from acemq.stores.sql.outbox.rows import read_record
 from acemq.stores.sql.outbox.statements import (
     DELAYED,
@@ -118,8 +119,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         `backoff`: pause after the first failure, doubled with each, 5 minutes at most; zero tries again at the next
         pass. Default: 1, 4, 16, 64 and 256 seconds, then 5 minutes each, so that ten attempts span 26 minutes.
 
-        `notify`: on PostgreSQL a commit wakes the relays of all processes. Pass `False` behind PgBouncer in
-        transaction mode, and for two-phase commits.
+        `notify`: on PostgreSQL a commit wakes the relays of all processes, unless one runs in its own. Pass `False`
+        behind PgBouncer in transaction mode, and for two-phase commits.
 
         `tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database.
         """
@@ -136,6 +137,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             # The default pause grows fourfold with each failure. A given one doubles.
             "doublings": 2 if backoff is None else 1,
         }
+        self._own_relays = OwnRelays()
         self._set_up_or_defer(is_engine_deferred=source.is_deferred)
 
     def _set_up(self) -> None:
@@ -151,12 +153,12 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             channel = f"acemq_{stable_hash(schema or '', table):x}".replace("-", "_")
         self._channel = channel
         self._home = HomeSchema(self._table, database.kind, source.engine)
-        layout = (self._table, slots, database.dialect, database.kind, channel)
-        statements_for = functools.partial(OutboxStatements, *layout)
+        layout = (self._table, slots, database.dialect, database.kind)
+        statements_for = functools.partial(OutboxStatements, *layout, channel)
         self._leases = RowLeases(database, self._table, self._home, statements_for, self._lease)
         self._snapshots = SnapshotWatch(endpoint_of(source.engine.url))
         self._inserts_for = functools.partial(OutboxInserts, *layout)
-        self._writers: dict[tuple[str | None, bool], RowWriter] = {}
+        self._writers: dict[tuple[str | None, Notifying], RowWriter] = {}
         self._rows_beyond_time: list[int] = []
         """Rows whose `created_at` is too large for a time, such as microseconds. The next fetch retires them."""
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
@@ -239,11 +241,13 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         transaction = django.DjangoTransaction(database)
         if database.vendor != "postgresql":
             # On MySQL, the store's schema is the database of its URL, and a test of Django must not write there.
-            return self._writer_for(None, None), self._with_text(transaction.execute, database.vendor)
+            return self._writer_for(None, Notifying.NEVER), self._with_text(transaction.execute, database.vendor)
         query = self._with_text(transaction.query, database.vendor)
-        later = notify_later_in_django(database)
-        writer = self._writer_for(self._home.find_through(query), later)
-        return writer, lambda statement, given: self._count_and_notify(query(statement, given), later)
+        notifying, later = self._choose_notifying(
+            notify_later_in_django(database), lambda relay: database.on_commit(relay.wake_from_thread)
+        )
+        writer = self._writer_for(self._home.find_through(query), notifying)
+        return writer, lambda statement, given: _count_and_notify(query(statement, given), later)
 
     def _query_on_django(self, database: Any) -> Query:
         return self._with_text(django.DjangoTransaction(database).query, database.vendor)
@@ -258,7 +262,9 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         return lambda statement, given: run(str(statement.compile(dialect=dialect)), given)
 
     def _on_connection(self, connection: Connection) -> tuple[RowWriter, Execute]:
-        later = None if self._channel is None else notify_later_on(connection)
+        notifying, later = self._choose_notifying(
+            notify_later_on(connection), lambda relay: wake_after_commit(connection, relay.loop, relay.wake)
+        )
 
         def execute(statement: TextClause, given: dict[str, Any]) -> int | None:
             with self._engine.translate_errors(self._table):
@@ -268,15 +274,9 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
                     if not is_duplicate_key(error):
                         raise
                     return None
-            return self._count_and_notify(result.all(), later) if result.returns_rows else result.rowcount
+            return _count_and_notify(result.all(), later) if result.returns_rows else result.rowcount
 
-        return self._writer_for(self._home.find(connection), later), execute
-
-    def _count_and_notify(self, rows: Sequence[Sequence[object]], later: NotifyLater | None) -> int:
-        """Return the number of rows. If they are those of an insert that has not notified, do so after the commit."""
-        if later is not None and self._channel is not None and rows and rows[-1][0] == UNSENT:
-            later(self._channel, "")
-        return len(rows)
+        return self._writer_for(self._home.find(connection), notifying), execute
 
     def _query(self, connection: Connection, statement: TextClause, given: dict[str, Any]) -> Sequence[Sequence[Any]]:
         with self._engine.translate_errors(self._table):
@@ -305,12 +305,23 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             self._commits.notify_after_commit(committer)
         return added
 
-    def _writer_for(self, schema: str | None, later: NotifyLater | None) -> RowWriter:
-        can_wait = later is not None
-        if (schema, can_wait) not in self._writers:
-            inserts = self._inserts_for(schema, can_wait=can_wait)
-            self._writers[schema, can_wait] = RowWriter(self._table.fullname, self._engine.kind, inserts)
-        return self._writers[schema, can_wait]
+    def _choose_notifying(
+        self, notify_later: NotifyLater | None, wake_later: Callable[[OwnRelay], object]
+    ) -> tuple[Notifying, Callable[[], object] | None]:
+        """Return when the insert notifies, and what to call if it has not. Both arguments act after the commit."""
+        if self._channel is None:
+            return Notifying.NEVER, None
+        if notify_later is None:
+            return Notifying.AT_ONCE, None
+        if relay := self._own_relays.find_running():
+            return Notifying.LATER, functools.partial(wake_later, relay)
+        return Notifying.IF_ALONE, functools.partial(notify_later, self._channel, "")
+
+    def _writer_for(self, schema: str | None, notifying: Notifying) -> RowWriter:
+        if (schema, notifying) not in self._writers:
+            inserts = self._inserts_for(schema, notifying, self._channel)
+            self._writers[schema, notifying] = RowWriter(self._table.fullname, self._engine.kind, inserts)
+        return self._writers[schema, notifying]
 
     # For the relay
 
@@ -453,6 +464,10 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         else:
             await self._commits.listen(wake)
 
+    async def listen_here(self, wake: Callable[[], None], is_running: Callable[[], bool], /) -> None:
+        """Called by a relay. While that is running, the writers of this store wake it instead of notifying all."""
+        await self._own_relays.listen(wake, is_running)
+
     # Connections
 
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
@@ -515,6 +530,13 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         await self._engine.check_table(self._table, self._home)
         if self._engine.kind == "mysql":
             await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"], self._home)
+
+
+def _count_and_notify(rows: Sequence[Sequence[object]], later: Callable[[], object] | None) -> int:
+    """Return the number of rows. If they are those of an insert that has not notified, do so after the commit."""
+    if later is not None and rows and rows[-1][0] == UNSENT:
+        later()
+    return len(rows)
 
 
 def _check_record(record: OutboxRecord) -> OutboxRecord:
