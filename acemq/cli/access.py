@@ -15,11 +15,11 @@ from acemq.cli.settings import unnamed_database
 from acemq.cli.steps import StepWriter
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
-from acemq.ops.setup.databases import reaching
-from acemq.stores.outbox_names import outbox_names
 lazy from acemq._drivers.sql.address import endpoint_of
 lazy from acemq.jobs import Jobs
 lazy from acemq.ops.attention.remedies import Remedy
+lazy from acemq.ops.setup.databases import reaching
+lazy from acemq.stores.outbox_names import outbox_names
 lazy from acemq.stores.sql.outbox import DbOutboxStore
 
 

@@ -8,13 +8,13 @@ import msgspec
 import typer
 
 from acemq._util.urls import read_variable
-from acemq.app.app import App, program_of
-from acemq.app.asyncapi import describe
-from acemq.app.program import URL_VARIABLE
 from acemq.cli.exit_codes import StandardError, exit_on_error
 from acemq.cli.programs import ImportFailed, load_object
 from acemq.core.transport_registry import is_url_of
 from acemq.errors import AcemqError
+lazy from acemq.app.app import App, program_of
+lazy from acemq.app.asyncapi import describe
+lazy from acemq.app.program import URL_VARIABLE
 
 EPILOG = "Example: acemq asyncapi shop.app:app > asyncapi.json.  Exit codes: 0, 1, 2."
 

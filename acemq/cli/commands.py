@@ -32,15 +32,15 @@ from acemq.core.topology.needs import Needs
 from acemq.core.transport import SchemaMissing
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
-from acemq.ops.messages import looks, queues, replays
-from acemq.ops.messages.dead_letters import force_warning
-from acemq.ops.messages.replays import ReplayRequest
-from acemq.ops.setup import doctor as doctors
-from acemq.ops.setup.apply_outcome import outcome_between
-from acemq.ops.setup.capabilities import table_row
-from acemq.ops.setup.needs import plan_with_needs
-from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 lazy from acemq.jobs import Jobs
+lazy from acemq.ops.messages import looks, queues, replays
+lazy from acemq.ops.messages.dead_letters import force_warning
+lazy from acemq.ops.messages.replays import ReplayRequest
+lazy from acemq.ops.setup import doctor as doctors
+lazy from acemq.ops.setup.apply_outcome import outcome_between
+lazy from acemq.ops.setup.capabilities import table_row
+lazy from acemq.ops.setup.needs import plan_with_needs
+lazy from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 
 app = typer.Typer(
     name="acemq",

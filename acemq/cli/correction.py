@@ -19,10 +19,10 @@ from acemq.cli.options import SOURCE_HELP, By, Force, Yes
 from acemq.cli.output import search_progress
 from acemq.cli.sending import read_json
 from acemq.mq import AceMQ
-from acemq.ops.corrections import Correction
-from acemq.ops.messages.bodies import is_json, unknown_fields_text
-from acemq.ops.messages.dead_letters import DeadLetter
 lazy from acemq.jobs import Jobs
+lazy from acemq.ops.corrections import Correction
+lazy from acemq.ops.messages.bodies import is_json, unknown_fields_text
+lazy from acemq.ops.messages.dead_letters import DeadLetter
 
 MAX_COMPARED_BYTES = 256 * 1024
 MAX_COMPARED_LINES = 5_000

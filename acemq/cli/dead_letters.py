@@ -14,13 +14,13 @@ from acemq.cli.output import Output, counted, search_progress
 from acemq.core.message import FailureInfo
 from acemq.errors import ConfigurationError, PayloadStoreError
 from acemq.mq import AceMQ
-from acemq.ops.attention import remedies
-from acemq.ops.base.bulk import MAX_ITEMS
-from acemq.ops.base.wording import class_and_text
-from acemq.ops.facts import message_facts
-from acemq.ops.messages import dead_letters, filters, looks
-from acemq.ops.messages.bodies import MessageBody
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MessageFault
+lazy from acemq.ops.attention import remedies
+lazy from acemq.ops.base.bulk import MAX_ITEMS
+lazy from acemq.ops.base.wording import class_and_text
+lazy from acemq.ops.facts import message_facts
+lazy from acemq.ops.messages import dead_letters, filters, looks
+lazy from acemq.ops.messages.bodies import MessageBody
+lazy from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MessageFault
 
 commands = typer.Typer()
 

@@ -22,8 +22,8 @@ from acemq.cli.options import By
 from acemq.cli.overview import check_any_source
 from acemq.cli.services import ServicesAccess
 from acemq.errors import ConfigurationError
-from acemq.jobs.jobs import Jobs, opened_store
-from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
+lazy from acemq.jobs.jobs import Jobs, opened_store
+lazy from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
 
 if TYPE_CHECKING:
     from acemq.cli.deck_server import DeckServer

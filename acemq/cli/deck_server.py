@@ -8,12 +8,12 @@ from collections.abc import Sequence
 
 lazy from starlette.types import ASGIApp
 
-from acemq.deck import Deck, Operator
-from acemq.deck.services import side_by_side
-from acemq.deck.token_gate import TokenGate
 from acemq.errors import ConfigurationError, MissingExtraError
 lazy from acemq.app import App
 lazy from acemq.cli.output import Output
+lazy from acemq.deck import Deck, Operator
+lazy from acemq.deck.services import side_by_side
+lazy from acemq.deck.token_gate import TokenGate
 lazy from acemq.jobs import Jobs
 lazy from acemq.ops.base.sources import Sources
 

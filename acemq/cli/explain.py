@@ -4,7 +4,7 @@ from itertools import groupby
 from typing import Annotated
 
 import typer
-from rich.text import Text
+lazy from rich.text import Text
 
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
@@ -13,12 +13,12 @@ from acemq.cli.overview import check_any_source
 from acemq.cli.services import ServicesAccess
 from acemq.cli.tree import tree_lines
 from acemq.engine.telemetry import one_line
-from acemq.ops.attention.entries import NextStep
-from acemq.ops.explain import Explanation, TreePart, explain
-from acemq.ops.explain.answers import silence_note
-from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
-from acemq.ops.explain.parts import all_parts
-from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
+lazy from acemq.ops.attention.entries import NextStep
+lazy from acemq.ops.explain import Explanation, TreePart, explain
+lazy from acemq.ops.explain.answers import silence_note
+lazy from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
+lazy from acemq.ops.explain.parts import all_parts
+lazy from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
 
 commands = typer.Typer()
 

@@ -11,27 +11,27 @@ from typing import Any, Literal
 from acemq._drivers import django
 from acemq._util.inspection import implements
 from acemq._util.urls import read_variable, without_secrets
-from acemq.app.no_broker import NO_BROKER_URL
 from acemq.cli import settings
 from acemq.cli.options import OUTBOX_TABLE, PREFIX
 from acemq.cli.programs import load_app_or_jobs
 from acemq.core.topology import Topology
 from acemq.core.transport_registry import is_database
 from acemq.errors import AcemqError, ConfigurationError, SchemaMissingError
-from acemq.jobs import Jobs
-from acemq.jobs.jobs import opened_store
-from acemq.jobs.limits import actor_of
-from acemq.jobs.stores.registry import backend_of, job_store_at
-from acemq.jobs.values import Actor
-from acemq.ops.base.audit import RECORD_SECONDS, log
 from acemq.ops.base.sources import SourceName
-from acemq.ops.setup.databases import check_database_url
-from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
-from acemq.stores.outbox_names import full_outbox_name, outbox_names
 lazy from acemq._drivers.sql.database import drop_idle
+lazy from acemq.app.no_broker import NO_BROKER_URL
 lazy from acemq.app.parts import Part
 lazy from acemq.app.program import Program
 lazy from acemq.app.tables import message_tables
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.jobs import opened_store
+lazy from acemq.jobs.limits import actor_of
+lazy from acemq.jobs.stores.registry import backend_of, job_store_at
+lazy from acemq.jobs.values import Actor
+lazy from acemq.ops.base.audit import RECORD_SECONDS, log
+lazy from acemq.ops.setup.databases import check_database_url
+lazy from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
+lazy from acemq.stores.outbox_names import full_outbox_name, outbox_names
 lazy from acemq.stores.sql.outbox import DbOutboxStore
 lazy from acemq.stores.sql.source import EngineSource
 lazy from acemq.stores.sql.table_store import TableStore

@@ -16,12 +16,12 @@ from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes, duration
 from acemq.cli.output import Output, counted
 from acemq.errors import ConfigurationError
-from acemq.ops import outbox as outboxes
-from acemq.ops.attention import remedies
-from acemq.ops.base.bulk import BulkResult, Pace
-from acemq.ops.facts import record_facts
-from acemq.ops.messages.dead_letters import check_limit
-from acemq.stores import OutboxKeeper, check_id
+lazy from acemq.ops import outbox as outboxes
+lazy from acemq.ops.attention import remedies
+lazy from acemq.ops.base.bulk import BulkResult, Pace
+lazy from acemq.ops.facts import record_facts
+lazy from acemq.ops.messages.dead_letters import check_limit
+lazy from acemq.stores import OutboxKeeper, check_id
 
 outbox = typer.Typer(
     description="Look at an outbox and its failed records.",

@@ -12,8 +12,8 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.cli.output import to_json
 from acemq.cli.sources import SourcesAccess
 from acemq.errors import ConfigurationError
-from acemq.ops.attention.entries import Entry
-from acemq.ops.attention.overview import read_overview
+lazy from acemq.ops.attention.entries import Entry
+lazy from acemq.ops.attention.overview import read_overview
 
 _EVENTS = ("dead letters", "dead jobs", "missed")
 """The age of these entries is that of something which has happened. The others are states that last."""

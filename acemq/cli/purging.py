@@ -12,8 +12,8 @@ from acemq.cli.command import command
 from acemq.cli.finder import operator
 from acemq.cli.options import SOURCE_HELP, By, Where, Yes, duration
 from acemq.cli.output import search_progress
-from acemq.ops.base.bulk import BulkResult, Pace
-from acemq.ops.messages import bulk_messages, looks
+lazy from acemq.ops.base.bulk import BulkResult, Pace
+lazy from acemq.ops.messages import bulk_messages, looks
 
 commands = typer.Typer()
 

@@ -11,10 +11,10 @@ from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
 from acemq.cli.output import Output, format_value, to_json
 from acemq.errors import ConfigurationError
-from acemq.jobs import Occurrence
-from acemq.jobs.schedules.planning import cron_of
-from acemq.ops.attention import remedies
-from acemq.ops.jobs import schedules as ops
+lazy from acemq.jobs import Occurrence
+lazy from acemq.jobs.schedules.planning import cron_of
+lazy from acemq.ops.attention import remedies
+lazy from acemq.ops.jobs import schedules as ops
 
 schedules = typer.Typer(
     description="List, trigger and change the schedules of jobs.", no_args_is_help=True, rich_markup_mode=None

@@ -12,8 +12,8 @@ from msgspec.structs import replace
 from acemq.cli import options as o
 from acemq.cli.sources import JobsUrl, SourceLimit, SourcesAccess
 from acemq.errors import ConfigurationError
-from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import SOURCE_LIMIT, Sources
+lazy from acemq.ops.attention.entries import NextStep
 
 ProgramNames = Annotated[
     list[str] | None,

@@ -16,12 +16,12 @@ from acemq.cli.finder import SourceFinder, close_engine_of
 from acemq.cli.programs import name_beside
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
-from acemq.ops.attention.entries import NextStep
-from acemq.ops.attention.overview import Overview
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources
-from acemq.ops.explain import Explanation
-from acemq.ops.explain.claims import inboxes_of
-from acemq.ops.processes.held_keys import held_store_of
+lazy from acemq.ops.attention.entries import NextStep
+lazy from acemq.ops.attention.overview import Overview
+lazy from acemq.ops.explain import Explanation
+lazy from acemq.ops.explain.claims import inboxes_of
+lazy from acemq.ops.processes.held_keys import held_store_of
 
 CLOSE_SECONDS = 1.0
 

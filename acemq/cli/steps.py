@@ -13,10 +13,10 @@ from acemq.cli.programs import name_beside
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import lane_queues_of, ordered_queue_of
 from acemq.errors import ConfigurationError
-from acemq.jobs.stores.registry import backend_of
-from acemq.stores.outbox_names import outbox_names
+lazy from acemq.jobs.stores.registry import backend_of
 lazy from acemq.ops.attention.entries import NextStep
 lazy from acemq.ops.base.sources import SourceName
+lazy from acemq.stores.outbox_names import outbox_names
 
 _HINT = re.compile(r"(?<=`)acemq [^`]+(?=`)|(?:^|(?<=: ))acemq .+$")
 _ANY_SOURCE = re.compile(r" --app module:app(`)(?: \(or --database URL\))?")

@@ -12,8 +12,8 @@ from acemq.cli.control import ACT_CODES, NEEDS_ALL, Wait, run_act
 from acemq.cli.exit_codes import confirm
 from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes
-from acemq.ops.processes import control
 from acemq.ops.processes.control import ANSWER_WAIT
+lazy from acemq.ops.processes import control
 
 streams = typer.Typer(
     description="Continue readers of streams that have stopped.", no_args_is_help=True, rich_markup_mode=None

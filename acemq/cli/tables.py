@@ -12,7 +12,6 @@ import typer
 
 from acemq._util.aio import run_in_chosen_loop
 from acemq._util.inspection import signature_of
-from acemq.app import App
 from acemq.cli.access import Access
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
@@ -21,9 +20,10 @@ from acemq.cli.options import TEN_SECONDS, DatabaseUrl, Json, ProgramName, Timeo
 from acemq.cli.programs import ImportFailed, is_factory, load_object
 from acemq.cli.settings import named_broker_url, named_database_url, unnamed_database
 from acemq.errors import ConfigurationError
-from acemq.jobs.stores.registry import needing_sql
-from acemq.ops.setup.databases import check_database_url
+lazy from acemq.app import App
+lazy from acemq.jobs.stores.registry import needing_sql
 lazy from acemq.ops.setup.claim_sizes import ClaimsSize, claim_sizes
+lazy from acemq.ops.setup.databases import check_database_url
 lazy from acemq.ops.setup.tables import Part, TablesReport, examine, sql_of
 
 tables = typer.Typer(

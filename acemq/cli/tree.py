@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from rich.cells import cell_len
-from rich.text import Text
+lazy from rich.cells import cell_len
+lazy from rich.text import Text
 
 from acemq.engine.telemetry import one_line
-from acemq.ops.base.wording import offset, quoted
-from acemq.ops.explain import TreePart
+lazy from acemq.ops.base.wording import offset, quoted
+lazy from acemq.ops.explain import TreePart
 
 MAX_NAME_CHARACTERS = 40
 MIN_PAYLOAD_CHARACTERS = 20

@@ -13,7 +13,7 @@ from acemq.cli.finder import operator
 from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes, duration
 from acemq.engine.connection import UNBIND_TIMEOUT, unbinding
-from acemq.ops.setup import bindings
+lazy from acemq.ops.setup import bindings
 
 commands = typer.Typer()
 

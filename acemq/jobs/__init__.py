@@ -1,25 +1,25 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
-from acemq.jobs.admin.dead_jobs import DeadJobs
-from acemq.jobs.admin.history import JobEvent
-from acemq.jobs.admin.queues import Breakers, Queues
-from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
-from acemq.jobs.admin.schedules import Schedules
-from acemq.jobs.admin.steps import JobStep
-from acemq.jobs.admin.timeline import TimelineEntry
-from acemq.jobs.blocking import BlockingJobs
-from acemq.jobs.cron import Cron
-from acemq.jobs.formats.saga_log import SagaProgress
-from acemq.jobs.jobs import Jobs
-from acemq.jobs.limits import JobLimits
-from acemq.jobs.sagas import SagaOptions
-from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware, current_job
-from acemq.jobs.tasks.enqueueing import JobHandle
-from acemq.jobs.tasks.signals import JobWait
-from acemq.jobs.tasks.snooze import JobSnooze
-from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
-from acemq.jobs.tasks.watching import JobUpdate
-from acemq.jobs.values import (
+lazy from acemq.jobs.admin.dead_jobs import DeadJobs
+lazy from acemq.jobs.admin.history import JobEvent
+lazy from acemq.jobs.admin.queues import Breakers, Queues
+lazy from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
+lazy from acemq.jobs.admin.schedules import Schedules
+lazy from acemq.jobs.admin.steps import JobStep
+lazy from acemq.jobs.admin.timeline import TimelineEntry
+lazy from acemq.jobs.blocking import BlockingJobs
+lazy from acemq.jobs.cron import Cron
+lazy from acemq.jobs.formats.saga_log import SagaProgress
+lazy from acemq.jobs.jobs import Jobs
+lazy from acemq.jobs.limits import JobLimits
+lazy from acemq.jobs.sagas import SagaOptions
+lazy from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware, current_job
+lazy from acemq.jobs.tasks.enqueueing import JobHandle
+lazy from acemq.jobs.tasks.signals import JobWait
+lazy from acemq.jobs.tasks.snooze import JobSnooze
+lazy from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
+lazy from acemq.jobs.tasks.watching import JobUpdate
+lazy from acemq.jobs.values import (
     Acted,
     Actor,
     AttemptRecord,
@@ -46,11 +46,11 @@ from acemq.jobs.values import (
     Until,
     WorkerRecord,
 )
-from acemq.jobs.values.lag import Lag
-from acemq.jobs.values.schedules import Misfire, Occurrence, Overlap, ScheduledCall, ScheduleRecord, Scope
-from acemq.jobs.worker.options import WorkerOptions
-from acemq.jobs.worker.settling.failures import Failure
-from acemq.jobs.worker.worker import Worker, WorkerDrainResult
+lazy from acemq.jobs.values.lag import Lag
+lazy from acemq.jobs.values.schedules import Misfire, Occurrence, Overlap, ScheduledCall, ScheduleRecord, Scope
+lazy from acemq.jobs.worker.options import WorkerOptions
+lazy from acemq.jobs.worker.settling.failures import Failure
+lazy from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 
 __all__ = [
     "Acted",

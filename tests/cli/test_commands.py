@@ -694,6 +694,15 @@ def test_the_library_does_not_import_what_only_the_command_needs() -> None:
     assert done.stdout.strip() == "[]"
 
 
+def test_the_help_imports_nothing_that_only_a_running_command_needs():
+    unneeded = ("rich", "sqlalchemy", "acemq.app", "acemq.jobs.admin", "acemq.jobs.worker", "acemq.deck")
+    show = f"print([m for m in {unneeded} if m in sys.modules])"
+    code = f"import atexit, sys; atexit.register(lambda: {show}); from acemq.cli import main; main()"
+    done = subprocess.run([sys.executable, "-c", code, "--help"], capture_output=True, text=True, check=True, cwd=ROOT)
+    assert done.stdout.startswith("Usage: acemq")
+    assert done.stdout.splitlines()[-1] == "[]"
+
+
 @pytest.mark.full
 def test_the_console_script_is_installed() -> None:
     script = Path(sys.executable).parent / "acemq"

@@ -16,8 +16,8 @@ from acemq.cli.options import PREFIX, TEN_SECONDS, Json, Prefix, ProgramName, Sc
 from acemq.cli.options import By as By
 from acemq.cli.settings import JOBS_VARIABLE
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError, UnknownQueueError
-from acemq.jobs import Jobs
-from acemq.jobs.stores.registry import backend_of
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.stores.registry import backend_of
 
 StoreUrl = Annotated[
     str | None,

@@ -18,16 +18,17 @@ from acemq.cli.jobs.reading import OfError, OfFault, OfGroup, OfLock, OfQueue, O
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
-from acemq.jobs.admin.dead_jobs import SLOWEST_PER_SECOND, check_requeue
-from acemq.jobs.admin.readers import ALL
-from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, Place, Requeue
-from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
-from acemq.ops.jobs import bulk_jobs, workflows
-from acemq.ops.jobs import jobs as ops
-from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
-from acemq.ops.jobs.job_search import error_in
+from acemq.jobs.values.records import SLOWEST_PER_SECOND
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.admin.dead_jobs import check_requeue
+lazy from acemq.jobs.admin.readers import ALL
+lazy from acemq.jobs.tasks.deaths import error_line
+lazy from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
+lazy from acemq.ops.jobs import bulk_jobs, workflows
+lazy from acemq.ops.jobs import jobs as ops
+lazy from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
+lazy from acemq.ops.jobs.job_search import error_in
 
 commands = typer.Typer()
 

@@ -10,9 +10,9 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.errors import ConfigurationError, ConnectionFailedError, UnknownTaskError
-from acemq.jobs.values import JobState
-from acemq.ops.base.typed_numbers import decode_typed
-from acemq.ops.jobs import jobs as ops
+lazy from acemq.jobs.values import JobState
+lazy from acemq.ops.base.typed_numbers import decode_typed
+lazy from acemq.ops.jobs import jobs as ops
 
 commands = typer.Typer()
 

@@ -9,9 +9,9 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
 from acemq.cli.output import to_json
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
-from acemq.jobs.values import WorkerRecord
-from acemq.ops.attention.jobs import live_workers
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.values import WorkerRecord
+lazy from acemq.ops.attention.jobs import live_workers
 
 commands = typer.Typer()
 

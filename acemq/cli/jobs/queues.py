@@ -12,10 +12,10 @@ from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
-from acemq.jobs.values import Count, GroupView, Rate
-from acemq.jobs.values.lag import LATE_AFTER
-from acemq.ops.jobs import jobs as ops
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.values import Count, GroupView, Rate
+lazy from acemq.jobs.values.lag import LATE_AFTER
+lazy from acemq.ops.jobs import jobs as ops
 
 commands = typer.Typer()
 

@@ -11,17 +11,17 @@ from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.cli.jobs.timeline import show_timeline
 from acemq.core.faults import MASK
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
-from acemq.jobs.admin.history import outcome_of
-from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
-from acemq.ops.attention import remedies
-from acemq.ops.attention.jobs import step_for_fault
-from acemq.ops.base.wording import counted
-from acemq.ops.facts import job_facts, state_of
-from acemq.ops.jobs import jobs as ops
-from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, error_in, search_jobs
-from acemq.ops.jobs.workflows import traceback_of
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.admin.history import outcome_of
+lazy from acemq.jobs.tasks.deaths import error_line
+lazy from acemq.ops.attention import remedies
+lazy from acemq.ops.attention.jobs import step_for_fault
+lazy from acemq.ops.base.wording import counted
+lazy from acemq.ops.facts import job_facts, state_of
+lazy from acemq.ops.jobs import jobs as ops
+lazy from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, error_in, search_jobs
+lazy from acemq.ops.jobs.workflows import traceback_of
 
 MAX_LOOKED_AT = 10_000
 LISTED_CHARACTERS = 40

@@ -9,11 +9,11 @@ from acemq.cli.exit_codes import report_errors
 from acemq.cli.jobs.access import StoreAccess
 from acemq.cli.options import PREFIX, Prefix, Schema
 from acemq.cli.output import Output
-from acemq.jobs import Jobs
-from acemq.jobs.stores.registry import needing_sql
-from acemq.ops.attention.entries import NextStep
-from acemq.ops.attention.remedies import Remedy
-from acemq.ops.jobs.jobs import address_of
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.stores.registry import needing_sql
+lazy from acemq.ops.attention.entries import NextStep
+lazy from acemq.ops.attention.remedies import Remedy
+lazy from acemq.ops.jobs.jobs import address_of
 
 commands = typer.Typer()
 

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import msgspec
 
 from acemq.cli.output import Output, format_value
-from acemq.jobs import TimelineEntry
-from acemq.jobs.limits import cut
-from acemq.ops.jobs.workflows import Fold, folded
+lazy from acemq.jobs import TimelineEntry
+lazy from acemq.jobs.limits import cut
+lazy from acemq.ops.jobs.workflows import Fold, folded
 
 MAX_DETAIL_CHARACTERS = 200
 

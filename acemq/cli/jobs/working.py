@@ -6,15 +6,15 @@ from typing import Annotated
 import typer
 
 from acemq._drivers import django
-from acemq.app import App, Run, program_of
-from acemq.app.no_broker import NO_BROKER_URL
 from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
-from acemq.jobs.jobs import runtime_of
-from acemq.jobs.worker.options import WorkerSettings
-from acemq.jobs.worker.until_signal import check_kill_after
+lazy from acemq.app import App, Run, program_of
+lazy from acemq.app.no_broker import NO_BROKER_URL
+lazy from acemq.jobs import Jobs
+lazy from acemq.jobs.jobs import runtime_of
+lazy from acemq.jobs.worker.options import WorkerSettings
+lazy from acemq.jobs.worker.until_signal import check_kill_after
 
 commands = typer.Typer()
 

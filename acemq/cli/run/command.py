@@ -6,12 +6,12 @@ from typing import Annotated
 
 import typer
 
-from acemq.app import App, Run, program_of
 from acemq.cli.options import Url
 from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.cli.settings import broker_url, named_broker_url
 from acemq.errors import ConfigurationError
+lazy from acemq.app import App, Run, program_of
 
 EPILOG = "Example: acemq run shop.app:app.  Exit codes: 0, 1, 2, 4, and 5 if the time limit has cut off work."
 

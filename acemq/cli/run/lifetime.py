@@ -13,13 +13,13 @@ from typing import Any
 
 from acemq._util.aio import Deadline
 from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
-from acemq.app import Run
 from acemq.cli.exit_codes import ExitCode, exit_code_of
 from acemq.cli.run.forced_end import ForcedEnd
 from acemq.cli.run.parent import FINISHED, MAKES_ROOM, NOT_READY, READY, STOPPING, TURNED, Parent
 from acemq.cli.run.probes import RunProbes
 from acemq.core.message import CURRENT
 from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
+lazy from acemq.app import Run
 lazy from acemq.cli.run.limits import LimitWatch
 
 TURN_LIMIT = timedelta(seconds=1)

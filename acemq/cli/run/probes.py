@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Any, Protocol
 
 from acemq._util.aio.signals import StopSignals
-from acemq.app import Run
+lazy from acemq.app import Run
 
 STANDSTILL_SECONDS = 30.0
 """An event loop that has not turned for this time makes its process not live."""

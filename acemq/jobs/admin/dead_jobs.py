@@ -43,9 +43,9 @@ from acemq.jobs.values import (
     Place,
     Requeue,
 )
+from acemq.jobs.values.records import SLOWEST_PER_SECOND
 
 JOBS_PER_TRANSACTION = 100
-SLOWEST_PER_SECOND = 0.001
 _PERSONAL_FIELDS = ("tag", "created_by", "group", "lock", "error")
 """The values of these filters could name a person, and the audit outlasts the jobs."""
 

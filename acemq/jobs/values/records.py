@@ -260,6 +260,10 @@ class JobRepair(msgspec.Struct, frozen=True, kw_only=True):
     """The detail of the audit record."""
 
 
+SLOWEST_PER_SECOND = 0.001
+"""The lowest rate of a requeue."""
+
+
 class Requeue(msgspec.Struct, frozen=True, kw_only=True):
     """The options with which dead jobs are requeued."""
 

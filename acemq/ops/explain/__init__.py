@@ -7,6 +7,6 @@
 how it has ended in each, `tree.py` joins the parts, and `missing_parts.py` says why there may be more.
 """
 
-from acemq.ops.explain.history import Explanation as Explanation
-from acemq.ops.explain.parts import TreePart as TreePart
-from acemq.ops.explain.search import explain as explain
+lazy from acemq.ops.explain.history import Explanation as Explanation
+lazy from acemq.ops.explain.parts import TreePart as TreePart
+lazy from acemq.ops.explain.search import explain as explain
