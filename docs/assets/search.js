@@ -30,7 +30,7 @@ function wordsOf(html) {
 /** The theme gives each location as a whole address, which begins with this one. */
 const SITE = new URL("..", document.currentScript.src).href;
 
-/** The names of a section are the parts of its heading, and its other names from the glossary. */
+/** The names of a section are the parts of its heading, and its other names from `docs/other_names.toml`. */
 function sectionOf({ location, title, names: otherNames = [], text }) {
   const names = [...title.split(/[:(,]| and /), ...otherNames].map(wordsOf);
   const ownText = text.split("<p>Other names: ")[0];
@@ -39,7 +39,7 @@ function sectionOf({ location, title, names: otherNames = [], text }) {
 }
 
 const LISTS = /^(reference|listings)\//;
-const SURVEYS = /^(moving|tutorial|start\/comparison|operations\/(command-line|dead-letters|troubleshooting|upgrading))\//;
+const SURVEYS = /^(moving|tutorial|start\/comparison|operations\/(command-line|dead-letters|explain|troubleshooting|upgrading))\//;
 const CLASS_NAME = /[a-z][A-Z][a-z]/;
 
 /** Guides come before pages that touch many subjects, and those before the reference, unless a class is asked for. */

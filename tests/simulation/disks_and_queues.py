@@ -197,7 +197,7 @@ def outbox_records(play):
 def queues_return(play):
     """A message that has failed for good reaches its dead-letter or parked queue.
 
-    ../../operations/troubleshooting.md: "acemq declares the queue again, and continues."
+    troubleshooting.md: "acemq declares the queue again, and continues."
     """
     for label in sorted(play.troubles.keys() - play.healthy() - play.copies_in(is_dead_letter_queue)):
         yield f"{label} has failed for good, and is no dead letter"
@@ -206,7 +206,7 @@ def queues_return(play):
 def work_goes_on(play):
     """No message is left waiting, and a partition keeps its order.
 
-    ../../operations/troubleshooting.md: "acemq declares the queue again, and continues."
+    troubleshooting.md: "acemq declares the queue again, and continues."
     ordered.md: "The next message starts only after the previous one is acknowledged."
     """
     if waiting := play.waiting():
@@ -218,8 +218,8 @@ def work_goes_on(play):
 def losses_are_reported(play):
     """The log and the health name each queue that was declared again, and the log names no other.
 
-    ../../operations/troubleshooting.md: "acemq notices the loss when it has the next message for such a queue."
-    ../../operations/troubleshooting.md: "and degrades the health for an hour."
+    troubleshooting.md: "acemq notices the loss when it has the next message for such a queue."
+    troubleshooting.md: "and degrades the health for an hour."
     retries.md: "A consumer that starts or takes over a partition before then declares the queue without a report."
     """
     for report in play.reports:

@@ -1,16 +1,16 @@
-"""Compares the sentences that a checker quotes with the pages of exact behaviour."""
+"""Compares the sentences that a checker quotes with the manual."""
 
 import inspect
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-BEHAVIOUR = ROOT / "docs" / "reference" / "behaviour"
+DOCS = ROOT / "docs"
 
 
 def text_of(page):
-    """Return a page of exact behaviour on one line."""
-    return " ".join((BEHAVIOUR / page).read_text().split())
+    """Return the pages of this name on one line."""
+    return " ".join(word for file in DOCS.rglob(page) for word in file.read_text().split())
 
 
 def missing_quotes(checker):

@@ -46,7 +46,7 @@ NO_ANSWER = "no answer|not answer|silent|heartbeat|timed out"
 WAITS_ON_KAFKA = (
     "On Kafka, this figure leaves out the ordered queue and the pipeline whose messages the old build cannot decode.\n"
     "A process cannot pass a partition on, so such a message can [wait until the old build stops]"
-    "(../../docs/reference/behaviour/kafka.md#what-differs).\n"
+    "(../../docs/transports/kafka.md#what-differs).\n"
     "The other figures include both."
 )
 

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from tests.crash.recording import Line
-from tests.simulation.quotes import ROOT
+from tests.simulation.quotes import text_of
 from tests.soak.checker import FLOWS, RULES, Checker
 from tests.soak.kills import KINDS, SURVIVOR, draw_kills
 from tests.soak.results import Growth, Result, stored_table
@@ -171,7 +171,7 @@ def test_each_rule_has_a_wrong_history_and_quotes_the_manual():
     assert RULES.keys() - {kind for kind, _ in WRONG} == {"workers that crashed"}  # the runner sees those
     for quote in (each for quotes in RULES.values() for each in quotes):
         page, sentence = quote.split(": ", 1)
-        assert sentence.strip('"') in " ".join((ROOT / "docs/reference/behaviour" / page).read_text().split())
+        assert sentence.strip('"') in text_of(page)
 
 
 def test_duplicates_are_counted_and_are_no_violation():

@@ -25,15 +25,15 @@ def check(scenario, history):
 def each_job_ends_as_its_handler_says(scenario, history):
     """Each enqueued job is stored once, and ends as succeeded, or as dead with a true reason.
 
-    jobs.md: "An enqueued job ends as succeeded, or as dead with a reason."
-    jobs.md: "A job that was fetched and never started returns to its queue."
-    jobs.md: "A worker that has lost a job cannot change it"
-    jobs.md: "A job whose handler returns has succeeded, even after a request to stop."
-    jobs.md: "is retried, and is dead after the last attempt"
-    jobs.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
-    jobs.md: "Any other job that a stop interrupts is dead as `interrupted`"
-    locks.md: "the handler's own end decides the outcome"
-    steps.md: "the return value is stored together with the success of the job"
+    guide.md: "An enqueued job ends as succeeded, or as dead with a reason."
+    guide.md: "A job that was fetched and never started returns to its queue."
+    guide.md: "A worker that has lost a job cannot change it"
+    guide.md: "A job whose handler returns has succeeded, even after a request to stop."
+    guide.md: "is retried, and is dead after the last attempt"
+    guide.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
+    guide.md: "Any other job that a stop interrupts is dead as `interrupted`"
+    order.md: "the handler's own end decides the outcome"
+    results.md: "the return value is stored together with the success of the job"
     """
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
         if (state := history.state_of(label)) not in ENDED:
@@ -176,12 +176,12 @@ def _elapsed(history, since, until):
 def attempts_are_counted_and_on_time(scenario, history):
     """Only a failure or a lost worker costs an attempt. No run begins before its time, or without a start in the store.
 
-    jobs.md: "No crash loses it, its count of attempts or its due time."
-    jobs.md: "They run again from their beginning, which costs no attempt, if their task has more than one"
-    jobs.md: "The outage costs no attempt."
-    jobs.md: "A delayed job becomes due by the store's clock."
-    jobs.md: "the job waits for that time or for the policy's, whichever is longer"
-    jobs.md: "without a heartbeat, other workers recover a worker's jobs"
+    guide.md: "No crash loses it, its count of attempts or its due time."
+    guide.md: "They run again from their beginning, which costs no attempt, if their task has more than one"
+    guide.md: "The outage costs no attempt."
+    guide.md: "A delayed job becomes due by the store's clock."
+    guide.md: "the job waits for that time or for the policy's, whichever is longer"
+    guide.md: "without a heartbeat, other workers recover a worker's jobs"
     """
     starts = {(start.label, start.fence): start for start in history.starts()}
     for run in history.runs:
@@ -221,14 +221,14 @@ def attempts_are_counted_and_on_time(scenario, history):
 
 
 def _wrong_due_time(scenario, history, run, change, wait):
-    # jobs.md: "counts from the time when the job was first due. It limits retries, and the waits"
+    # guide.md: "counts from the time when the job was first due. It limits retries, and the waits"
     if run.cancelled:
         return
     if abs(change.due - change.store_time - wait) > SLACK_SECONDS:
         yield f"{run.label} waits {change.due - change.store_time:.3f} s from {change.at:.3f} on, and not {wait} s"
     is_requeued = any(each.call == "requeue" for each in history.changes_of(run.label))
     source = scenario.source_of(run.label)
-    # locks.md: "count from the moment when a job is free to run"
+    # order.md: "count from the moment when a job is free to run"
     is_due_later = is_requeued or source.lock or getattr(source, "after", ()) or scenario.task_of(run.label).waits
     is_limited = scenario.task_of(run.label).has_max_age and not is_due_later
     is_old = run.ended > history.call_of(run.label, run.began).due + times.MAX_AGE_SECONDS + 1
@@ -265,13 +265,13 @@ def _may_linger(scenario, history, run):
 def locks_keep_jobs_in_order(scenario, history):
     """The jobs of a lock run one at a time, in the order of their enqueue.
 
-    locks.md: "A job with a lock runs when the older jobs with that lock have ended."
-    locks.md: "with one lock run in the order of their enqueue, regardless of their priority"
-    locks.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
-    locks.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
-    locks.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
-    locks.md: "If a handler ignores its timeout or a cancel, its job keeps the lock"
-    locks.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
+    order.md: "A job with a lock runs when the older jobs with that lock have ended."
+    order.md: "with one lock run in the order of their enqueue, regardless of their priority"
+    order.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
+    order.md: "A requeued job runs before the newer jobs that still wait, but after the job that has the lock"
+    order.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
+    order.md: "If a handler ignores its timeout or a cancel, its job keeps the lock"
+    order.md: "get the lock first if its transaction commits first, or if the store's clock has jumped back."
     """
     for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):
         labels = [label for label in history.labels() if scenario.source_of(label).lock == lock]
@@ -297,11 +297,11 @@ def _comes_first(history, label, start):
 def dependencies_come_first(scenario, history):
     """A job runs after its dependencies and has their results. It is dead for them only while one of them is dead.
 
-    locks.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
-    locks.md: "With `after_end=True`, they may also be dead."
-    locks.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
-    locks.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
-    locks.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
+    order.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
+    order.md: "With `after_end=True`, they may also be dead."
+    order.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
+    order.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
+    order.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
     """
     for job in scenario.jobs:
         needed = [history.job_of(label) for label in job.after]
@@ -325,11 +325,11 @@ def dependencies_come_first(scenario, history):
 def steps_are_not_repeated(scenario, history):
     """A step that is recorded does not run again, and each attempt gets its result.
 
-    steps.md: "calls the function, and returns after the store has committed its result"
-    steps.md: "Recorded steps outlast retries, stops, lost workers and requeues."
-    steps.md: "**A step can run twice** if a crash or timeout comes between effect and record."
-    steps.md: "A cancelled run records the steps that have returned, and begins no others."
-    steps.md: "tries again each second, until the job is cancelled or times out"
+    results.md: "calls the function, and returns after the store has committed its result"
+    results.md: "Recorded steps outlast retries, stops, lost workers and requeues."
+    results.md: "**A step can run twice** if a crash or timeout comes between effect and record."
+    results.md: "A cancelled run records the steps that have returned, and begins no others."
+    results.md: "tries again each second, until the job is cancelled or times out"
     """
     for one, later in combinations(history.steps, 2):
         if (one.label, one.name) != (later.label, later.name):
@@ -352,14 +352,14 @@ def _may_lose_record(history, step):
 def one_job_of_a_key_does_the_work(scenario, history):
     """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
 
-    jobs.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
-    ../../guarantees/index.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
-    steps.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
-    jobs.md: "While a job holds a dedupe key, no other job of its task is stored with that key."
-    jobs.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
-    jobs.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
-    jobs.md: "they wait until you requeue or purge it"
-    jobs.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
+    guide.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
+    guarantees/index.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
+    results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
+    guide.md: "While a job holds a dedupe key, no other job of its task is stored with that key."
+    guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
+    guide.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
+    guide.md: "they wait until you requeue or purge it"
+    guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """
     for task in scenario.tasks:
         for key in sorted({job.key for job in scenario.jobs}):
@@ -529,9 +529,9 @@ def _wrongly_late(history, schedule, occurrence, occurrences, what):
 def operators_are_obeyed(scenario, history):
     """A pause, a cap and a cancellation keep jobs from starting.
 
-    jobs.md: "No job starts while its queue is paused or has reached its cap of running jobs."
-    jobs.md: "A new cap holds from the next fetch."
-    jobs.md: "a waiting job is dead at once; a running one is cancelled within about a second"
+    operating.md: "No job starts while its queue is paused or has reached its cap of running jobs."
+    operating.md: "A new cap holds from the next fetch."
+    operating.md: "a waiting job is dead at once; a running one is cancelled within about a second"
     """
     for start in history.starts():
         queue = scenario.task_of(start.label).queue
@@ -558,8 +558,8 @@ def operators_are_obeyed(scenario, history):
 def stops_are_orderly(scenario, history):
     """A stop gives handlers their time, keeps its limit, and leaves no task. No error escapes from acemq.
 
-    jobs.md: "A stopping worker cancels running jobs 5 s before its time limit."
-    jobs.md: "Give a worker 5 s beyond its limit"
+    guide.md: "A stopping worker cancels running jobs 5 s before its time limit."
+    guide.md: "Give a worker 5 s beyond its limit"
     """
     yield from history.errors
     yield from history.leftovers
@@ -579,11 +579,11 @@ def stops_are_orderly(scenario, history):
 def calls_keep_their_options(scenario, history):
     """A job runs with its last call, and not after the expiry of that. Debounce loses no call.
 
-    jobs.md: "the waiting job gets the new arguments, headers, group, due time, expiry and timeout"
-    jobs.md: "If it has already started, or if the new call names a lock that it lacks, both jobs run."
-    jobs.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
-    jobs.md: "A slow response of the store can delay a run beyond that."
-    jobs.md: "A requeue removes the expiry."
+    guide.md: "the waiting job gets the new arguments, headers, group, due time, expiry and timeout"
+    guide.md: "If it has already started, or if the new call names a lock that it lacks, both jobs run."
+    guide.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
+    guide.md: "A slow response of the store can delay a run beyond that."
+    guide.md: "A requeue removes the expiry."
     """
     for each in history.enqueued:
         is_stored = any((call.label, call.call) == (each.job, each.label) for call in history.calls)

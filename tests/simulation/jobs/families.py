@@ -166,7 +166,7 @@ async def _conduct(world, families):
 def outcomes_are_the_ends_of_the_children(families):
     """Each run of a workflow gets the result or the error of each child, in their order.
 
-    waits.md: "each run gets the same results and errors"
+    fan-out.md: "each run gets the same results and errors"
     """
     for name, lists in families.outcomes.items():
         ends = [families.ends.get(child) for child in families.children_of(name)]
@@ -176,8 +176,8 @@ def outcomes_are_the_ends_of_the_children(families):
 def cancels_reach_each_own_child(families):
     """No late child of a cancelled workflow runs, at any depth. Shared ones and those of other workflows do.
 
-    waits.md: "cancels the unfinished jobs that its steps have enqueued, at any depth"
-    waits.md: "A child with a dedupe key is left"
+    fan-out.md: "cancels the unfinished jobs that its steps have enqueued, at any depth"
+    fan-out.md: "A child with a dedupe key is left"
     """
     for parent in families.plan:
         for name, kind in families.children_of(parent).items():
@@ -191,7 +191,7 @@ def cancels_reach_each_own_child(families):
 def updates_follow_the_job(families):
     """Each update is a change, the counts only grow, and the last one has the end.
 
-    waits.md: "yields an update at once and after each change that it sees, and ends with the job"
+    fan-out.md: "yields an update at once and after each change that it sees, and ends with the job"
     """
     for name, updates in families.updates.items():
         for one, later in pairwise(updates):

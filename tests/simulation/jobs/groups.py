@@ -30,9 +30,9 @@ async def record_turns(world, process, request, fetched):
 def groups_take_turns(scenario, history):
     """No worker serves a group twice while another one waits, and no group exceeds its cap.
 
-    rates.md: "workers take one due job of each group in turn, regardless of its task"
-    rates.md: "The jobs without a group take their turns like one more group."
-    rates.md: "limits the running jobs of each of its groups, on all workers together"
+    limits.md: "workers take one due job of each group in turn, regardless of its task"
+    limits.md: "The jobs without a group take their turns like one more group."
+    limits.md: "limits the running jobs of each of its groups, on all workers together"
     """
     for index, turn in enumerate(history.turns):
         if turn.excess:
@@ -51,8 +51,8 @@ def groups_take_turns(scenario, history):
 def groups_keep_their_rates(scenario, history):
     """No job starts while its group has no rate left, or is held after a throttled failure.
 
-    rates.md: "A job starts while any of the rate is left, and counts whole."
-    rates.md: "A throttled failure holds the job's group for its `retry_after`"
+    limits.md: "A job starts while any of the rate is left, and counts whole."
+    limits.md: "A throttled failure holds the job's group for its `retry_after`"
     """
     if history.happened({"clock_ahead", "clock_back"}):
         return

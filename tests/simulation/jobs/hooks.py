@@ -12,9 +12,9 @@ _DISTURBANCES = {*DEATHS, *DELAYS, *STOPS, "down", "clock_back"}
 def each_death_gets_one_hook(scenario, history):
     """A job that stays dead gets a hook. No job gets more hooks than it has had deaths.
 
-    jobs.md: "Workers enqueue the `on_death` task once for each dead job"
-    jobs.md: "whichever process has recorded it"
-    jobs.md: "may not run if an operator requeues or deletes the dead job before a worker notices it."
+    recipes.md: "Workers enqueue the `on_death` task once for each dead job"
+    recipes.md: "whichever process has recorded it"
+    recipes.md: "may not run if an operator requeues or deletes the dead job before a worker notices it."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
         deaths = _deaths(scenario, history, label)

@@ -41,11 +41,11 @@ async def pass_waits(world, job):
 def waits_end_once_and_on_time(scenario, history):
     """A wait ends in one way: by its first signal, or by its time and not before that. Its job is woken for both.
 
-    waits.md: "It holds no worker, uses no attempt, and outlasts crashes and deploys."
-    waits.md: "A duration or timeout counts from the first time that the job reaches the wait"
-    waits.md: "A signal that comes before its wait is kept. Of several with one name, the first counts"
-    waits.md: "If a signal and the timeout come together, exactly one of them counts"
-    waits.md: "An expiry of the job also ends its wait."
+    waiting.md: "It holds no worker, uses no attempt, and outlasts crashes and deploys."
+    waiting.md: "A duration or timeout counts from the first time that the job reaches the wait"
+    waiting.md: "A signal that comes before its wait is kept. Of several with one name, the first counts"
+    waiting.md: "If a signal and the timeout come together, exactly one of them counts"
+    waiting.md: "An expiry of the job also ends its wait."
     """
     for label in history.labels():
         for name, kind in scenario.task_of(label).named_waits.items():

@@ -18,9 +18,9 @@ def is_deaf(scenario, run):
 def handlers_are_cancelled_for_a_cause(scenario, history):
     """A handler is cancelled at its time limit, and when its worker learns that it has lost the job.
 
-    jobs.md: "is cancelled and retried"
-    jobs.md: "It cancels the handler when it learns that the job was recovered."
-    jobs.md: "While the store is unreachable, handlers continue"
+    guide.md: "is cancelled and retried"
+    guide.md: "It cancels the handler when it learns that the job was recovered."
+    guide.md: "While the store is unreachable, handlers continue"
     """
     for run in history.runs:
         task = scenario.task_of(run.label)
@@ -34,7 +34,7 @@ def handlers_are_cancelled_for_a_cause(scenario, history):
             yield f"{what}, and is cancelled before its time limit"
         ends = [each.began for each in losses] + ([run.began + times.TIMEOUT_SECONDS] if task.has_timeout else [])
         due = min(ends, default=inf)
-        # steps.md: "A cancelled run records the steps that have returned"
+        # results.md: "A cancelled run records the steps that have returned"
         is_late = run.ended > due + SLACK_SECONDS + (scenario.round_trip if task.steps else 0)
         is_held = history.happened(DELAYS if task.steps and run.cancelled else {"freeze"}, due, run.ended, run.process)
         if is_late and not is_held and not (is_deaf(scenario, run) and (run.cancelled or run.result == "killed")):
@@ -44,9 +44,9 @@ def handlers_are_cancelled_for_a_cause(scenario, history):
 def due_jobs_start_in_order(scenario, history):
     """A worker keeps to its concurrency, and takes higher priorities first. No due job waits for an idle worker.
 
-    jobs.md: "fetches only tasks that it knows, and only as many jobs as it can start at once"
-    jobs.md: "those with a higher priority run first"
-    locks.md: "After a dead job, the next one runs."
+    guide.md: "fetches only tasks that it knows, and only as many jobs as it can start at once"
+    guide.md: "those with a higher priority run first"
+    order.md: "After a dead job, the next one runs."
     """
     spans = [(start, history.end_of(start.label, start.fence)) for start in history.starts()]
     spans = [(start, end.at if end else inf) for start, end in spans]

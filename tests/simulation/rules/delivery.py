@@ -14,11 +14,11 @@ RECORD_SECONDS = 1
 def nothing_is_lost(scenario, history):
     """Each confirmed message was handled, is dead-lettered or parked, or still waits.
 
-    pipelines.md: "Each step handles a message at least once."
+    pipeline.md: "Each step handles a message at least once."
     outbox.md: "A message is published at least once if its transaction was committed"
     outbox.md: "Otherwise it is not published."
-    replay.md: "A message leaves the source after the broker has confirmed its copy in the target."
-    delays.md: "The message is delivered at least once, at its time, while an `App` or a scheduler runs."
+    dead-letters.md: "A message leaves the source after the broker has confirmed its copy in the target."
+    delayed-messages.md: "The message is delivered at least once, at its time, while an `App` or a scheduler runs."
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for label in dict.fromkeys(sent.label for sent in history.confirmed()):
@@ -63,13 +63,13 @@ def repeats_are_explained(scenario, history):
     """A message is handled again only for what has befallen it. With idempotency, only if its record is missing.
 
     consuming.md: "A message can arrive twice: a process died between the work and the acknowledgement"
-    once.md: "With `idempotency=`, one handler runs at a time for each key."
-    once.md: "After a confirmed success, the handler does not run again"
-    pipelines.md: "A step does not run again because its result could not be sent."
+    idempotency.md: "With `idempotency=`, one handler runs at a time for each key."
+    idempotency.md: "After a confirmed success, the handler does not run again"
+    pipeline.md: "A step does not run again because its result could not be sent."
     """
     for first, second in facts.pairs(history.runs, lambda run: (run.label, run.passed, run.step)):
         label, flow = first.label, scenario.flow_of(first.label)
-        # pipelines.md: "it and the steps after it run again, also with `idempotency`"
+        # pipeline.md: "it and the steps after it run again, also with `idempotency`"
         if isinstance(flow, Stream) or history.befell(label, {"rewind"}, until=second.began):
             continue
         has_succeeded = facts.verdict_of(scenario, history, first) == "ok"
@@ -85,17 +85,17 @@ def repeats_are_explained(scenario, history):
 
 def _record_may_be_missing(flow, history, run, until):
     recorded, delivery = run.ended + RECORD_SECONDS, history.delivery_of(run)
-    # pipelines.md: "Until the next queue has a result, only the process has it."
+    # pipeline.md: "Until the next queue has a result, only the process has it."
     if facts.has_next_step(history, run):
         doubts = history.befell(run.label, {"lost_confirm"}, run.ended, until)
         since = max([run.ended, *(each.ended + SLACK_SECONDS for each in doubts)])
         results = [each for each in history.copies_of(run.label, since, until, run.process) if each.stage > run.stage]
         recorded = results[0].at + RECORD_SECONDS if results else until
-        # pipelines.md: "If the process crashes in that time, loses its lease,"
+        # pipeline.md: "If the process crashes in that time, loses its lease,"
         has_lost_lease = delivery.end == "lease" and delivery.ended <= recorded
         if has_lost_lease or facts.may_have_lost_claim(flow, history, run, min(recorded, delivery.ended)):
             return True
-    # once.md: "If the store cannot record a success"
+    # idempotency.md: "If the store cannot record a success"
     return bool(history.happened({*ENDS, "store_away"}, run.ended, recorded, run.process))
 
 
@@ -103,9 +103,9 @@ def messages_arrive_as_sent(scenario, history):
     """Id, envelope and headers reach each attempt, each step and each dead letter as they were sent.
 
     retries.md: "A copy keeps the body, id, type, correlation, headers and priority."
-    pipelines.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
+    pipeline.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
     outbox.md: "keeps its id and headers on every transport"
-    delays.md: "A delayed message keeps its id, type and headers"
+    delayed-messages.md: "A delayed message keeps its id, type and headers"
     """
     for each in (*history.runs, *history.dead_letters):
         sent = scenario.send_of(each.label).options
@@ -125,8 +125,8 @@ def messages_arrive_as_sent(scenario, history):
 def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
-    delays.md: "On RabbitMQ and Kafka, delivery can be about one second late."
-    delays.md: "No message arrives before its time."
+    delayed-messages.md: "On RabbitMQ and Kafka, delivery can be about one second late."
+    delayed-messages.md: "No message arrives before its time."
     outbox.md: "it can be one `interval` late"
     outbox.md: "A commit wakes the relay"
     retries.md: "A message that was sent with `expires_in=` is not handled after that time"
@@ -196,8 +196,8 @@ def relays_keep_their_waits(scenario, history):
 def transactions_are_whole(scenario, history):
     """With `once`, a row and its message exist together, once, and only after a success. A relay publishes once.
 
-    once.md: "With `once`, the changes in the database are made once for each key"
-    once.md: "An exception, or any result other than success, rolls back everything in its session"
+    idempotency.md: "With `once`, the changes in the database are made once for each key"
+    idempotency.md: "An exception, or any result other than success, rolls back everything in its session"
     outbox.md: "Two relays do not publish the same message"
     outbox.md: "An id that already exists is not written again."
     outbox.md: "Messages with the same key keep the order of their commits to each destination."

@@ -60,14 +60,14 @@ def verdict_of(scenario, history, run):
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
     if is_once(flow) and _has_lost_transaction(history, run):
-        # once.md: "only a second lost connection counts as a failed attempt."
+        # idempotency.md: "only a second lost connection counts as a failed attempt."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
         verdict = "retry" if sum(_has_lost_transaction(history, each) for each in runs) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
         return verdict
     if run.attempt >= flow.attempts:
         return "exhausted"
-    # replay.md: "After a replay, the age for `give_up_after` counts anew."
+    # dead-letters.md: "After a replay, the age for `give_up_after` counts anew."
     age = run.ended - max(run.first_seen, run.replayed_at)
     return "too_old" if flow.has_max_age and age >= MAX_AGE_SECONDS else "retry"
 
@@ -173,7 +173,7 @@ def _may_be_unmarked(scenario, history, label, until):
     first = history.copies_of(label)[0]
     if history.happened({*ENDS, *DATABASE_FAULTS}, first.at, until, first.process):
         return True
-    # once.md: "On SQLite, writers wait for each other"
+    # idempotency.md: "On SQLite, writers wait for each other"
     # outbox.md: "unless one was suspended for longer than its lease"
     writers = [run for run in history.runs if is_once(scenario.flow_of(run.label))]
     locked = sum(max(min(run.ended, first.at + RELAY_LEASE_SECONDS) - max(run.began, first.at), 0) for run in writers)
@@ -181,7 +181,7 @@ def _may_be_unmarked(scenario, history, label, until):
 
 
 def may_have_lost_claim(flow, history, run, until):
-    # once.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    # idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
     is_old_enough = until - run.began >= CLAIM_SECONDS - SLACK_SECONDS
     return flow.is_idempotent and is_old_enough and bool(history.happened({"store_away"}, run.began, until))
 

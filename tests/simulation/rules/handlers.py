@@ -17,7 +17,7 @@ def limits_of_consumers_hold(scenario, history):
     consuming.md: "limits the messages that a consumer has received and not settled"
     consuming.md: "a consumer starts no handlers and fetches no messages until you call `resume()`"
     consuming.md: "It stops fetching, waits for running handlers"
-    consuming.md: "A batch ends at `most` messages"
+    scaling.md: "A batch ends at `most` messages"
     """
     for (process, queue), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
@@ -115,10 +115,10 @@ def cancellations_have_a_cause(scenario, history):
 
     consuming.md: "`handler_timeout=` cancels a handler that runs too long."
     consuming.md: "cancels those that exceed the time limit"
-    pipelines.md: "A stop drains all steps at once, so each running step has the whole time limit."
-    once.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    pipeline.md: "A stop drains all steps at once, so each running step has the whole time limit."
+    idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
     databases.md: "its handlers are cancelled, and their results are ignored"
-    once.md: "and is renewed while the handler runs"
+    idempotency.md: "and is renewed while the handler runs"
     """
     for key, end in history.expired_claims:
         if not history.happened({"store_away"}, end - times.CLAIM_SECONDS, end):
@@ -156,7 +156,7 @@ def everything_ends(scenario, history):
     """When the events end, everything is finished within a bound. Then no task, thread, lease or claim is left.
 
     consuming.md: "returns all other messages to the queue"
-    once.md: "Success confirms the claim, and every other outcome releases it."
+    idempotency.md: "Success confirms the claim, and every other outcome releases it."
     """
     for label, place in history.waiting:
         yield f"{label} still waits in {place}"

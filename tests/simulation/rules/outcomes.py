@@ -26,9 +26,9 @@ def deliveries_are_settled_by_their_result(scenario, history):
     """A delivery is acknowledged only after its work, or after its copy is in the right queue. Otherwise it returns.
 
     retries.md: "acemq publishes a copy, waits for its confirm, and then acknowledges the original"
-    pipelines.md: "It acknowledges the message after the next queue has the result."
-    pipelines.md: "A step that returns `None` ends the run."
-    once.md: "A duplicate of a handled message is acknowledged, and the handler does not run."
+    pipeline.md: "It acknowledges the message after the next queue has the result."
+    pipeline.md: "A step that returns `None` ends the run."
+    idempotency.md: "A duplicate of a handled message is acknowledged, and the handler does not run."
     databases.md: "It holds a lease of 30 s, which the connection renews while the handler runs."
     """
     for delivery, flow in facts.deliveries_in(scenario, history):
@@ -54,7 +54,7 @@ def deliveries_are_settled_by_their_result(scenario, history):
 
 def _when_database_is_free(scenario, history, since):
     """Return the time from which no handler keeps a refusal from being stored."""
-    # once.md: "On SQLite, writers wait for each other"
+    # idempotency.md: "On SQLite, writers wait for each other"
     for run in history.runs:
         if is_once(scenario.flow_of(run.label)) and run.began <= since + 1:
             since = max(since, run.ended)
@@ -63,7 +63,7 @@ def _when_database_is_free(scenario, history, since):
 
 def _is_interrupted(flow, history, run):
     """Whether a step has lost its result before it could send it."""
-    # pipelines.md: "Until the next queue has a result, only the process has it."
+    # pipeline.md: "Until the next queue has a result, only the process has it."
     delivery = history.delivery_of(run)
     has_lost = facts.was_cut_short(history, delivery) or facts.may_have_lost_claim(flow, history, run, delivery.ended)
     return has_lost and facts.has_next_step(history, run)
@@ -97,7 +97,7 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
             return f"with a copy in {copies[0].queue}, although its work is done"
         return None
     if verdict in DEAD_LETTER_QUEUES:
-        # once.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
+        # idempotency.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
         if any(each.is_committed and run.ended < each.ended < delivery.ended for each in history.runs_of(label)):
             return None
         target = delivery.queue.removesuffix(".head") + DEAD_LETTER_QUEUES[verdict]
@@ -128,10 +128,10 @@ def attempts_are_counted_and_on_time(scenario, history):
     retries.md: "If a handler raises an exception, acemq delivers the message again after a wait."
     retries.md: "`Ack.retry(delay=…)` replaces the wait for one attempt. The limits of the policy still apply."
     retries.md: "The number of the attempt stays the same, except for a retry."
-    pipelines.md: "The attempt starts at 1 in each step."
-    replay.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
+    pipeline.md: "The attempt starts at 1 in each step."
+    dead-letters.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
     ordered.md: "the count starts again at 1 in another process and after a `resume`"
-    once.md: "the message returns with the same attempt."
+    idempotency.md: "the message returns with the same attempt."
     """
     for (label, _), runs in facts.groups(history.runs, lambda run: (run.label, run.stage)).items():
         flow, verdicts = scenario.flow_of(label), [facts.verdict_of(scenario, history, run) for run in runs]
@@ -274,15 +274,15 @@ def _is_deserved(scenario, history, letter, runs):
 def refusals_are_remembered(scenario, history):
     """With `once`, a dead-lettered or parked message does not run again until an operator sends it back.
 
-    once.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
+    idempotency.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
     """
     for run in history.runs:
         label = run.label
-        # once.md: "Failed requests and expired messages are not remembered."
+        # idempotency.md: "Failed requests and expired messages are not remembered."
         if is_once(scenario.flow_of(label)) and not scenario.send_of(label).expires_in:
             copies = history.copies_of(label, until=run.began)
             letters = [each for each in copies if each.process and facts.is_dead_letter_queue(each.queue)]
-            # once.md: "Nor does a repeat, unless the message has only run out of attempts."
+            # idempotency.md: "Nor does a repeat, unless the message has only run out of attempts."
             is_repeated = sum(each.label == label and each.at <= run.began for each in history.sent) > 1
             is_decided = any(each.how not in (None, "exhausted", "too_old", "delivery_limit") for each in letters)
             is_refused = is_decided if is_repeated else bool(letters)

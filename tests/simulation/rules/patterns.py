@@ -60,9 +60,9 @@ def _has_left(scenario, history, label, by):
 def routes_are_followed(scenario, history):
     """A run passes each step of its route in order, and skips none.
 
-    pipelines.md: "A run passes each step of its route in order, and skips none."
-    pipelines.md: "Messages keep the route they were sent with."
-    pipelines.md: "runs only these steps, in this order."
+    pipeline.md: "A run passes each step of its route in order, and skips none."
+    pipeline.md: "Messages keep the route they were sent with."
+    pipeline.md: "runs only these steps, in this order."
     """
     for run in history.runs:
         if run.step:
@@ -118,12 +118,12 @@ def _may_be_unsaved(history, run, later):
 def replays_are_exact(scenario, history):
     """A replay moves the messages that it was asked for, to their queue, in order and at its rate, and counts them.
 
-    replay.md: "Each message returns to the queue in which it failed."
-    replay.md: "Messages keep the order of the source queue."
-    replay.md: "It reads only as many messages as were waiting at its start"
-    replay.md: "`ReplayResult` is exact."
-    replay.md: "`dry_run()` counts what a replay would do. It publishes nothing."
-    replay.md: "`at_rate(50)` replays at most 50 messages a second, evenly distributed."
+    dead-letters.md: "Each message returns to the queue in which it failed."
+    dead-letters.md: "Messages keep the order of the source queue."
+    dead-letters.md: "It reads only as many messages as were waiting at its start"
+    dead-letters.md: "`ReplayResult` is exact."
+    dead-letters.md: "`dry_run()` counts what a replay would do. It publishes nothing."
+    dead-letters.md: "`at_rate(50)` replays at most 50 messages a second, evenly distributed."
     """
     for replay in history.replays:
         what, asked = f"the replay of {replay.source} at {replay.began:.3f}", replay.asked

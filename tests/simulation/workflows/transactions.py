@@ -48,7 +48,7 @@ class Transactions:
     def check(self):
         """Each step has one row and one child.
 
-        steps.md: "commit together with its record, or not at all"
+        results.md: "commit together with its record, or not at all"
         """
         assert Counter(execute(self._url, "SELECT label FROM entries")) == Counter(self.called)
         receipts = [f"SELECT id FROM {table} WHERE task = 'receipt'" for table in ("acemq_jobs", "acemq_jobs_done")]
