@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections.abc import Iterable
 
 from acemq._util.aio import shielded
 from acemq._util.inspection import implements
@@ -28,6 +29,8 @@ log = logging.getLogger("acemq.sql")
 FIRST_POLL_SECONDS = 0.05
 """First pause between two fetches of an idle consumer. Each further one is twice as long, up to `poll`."""
 MAX_MESSAGES_PER_FETCH = 500
+FEW_LEFT = 2
+"""A sink that fetches in batches, and has emptied its queue, fetches again when it has only so many messages left."""
 STANDBY_POLL_SECONDS = 1.0
 """How often a standby consumer tries to take over an exclusive queue."""
 
@@ -61,6 +64,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         not pass them."""
         self._expects_messages = False
         """The last fetch has found messages, so the next may, too."""
+        self._has_backlog = True
+        """The last fetch has filled its room."""
+        self._needs_room = False
+        """The fetch loop waits for a settlement."""
 
     async def stop(self) -> None:
         self.stop_fetching()
@@ -92,6 +99,16 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         """Give up an exclusive queue, so that a standby consumer can take over."""
         if self.exclusive is not None and self.queue_id is not None:
             await self.exclusive.release(self.queue_id)
+
+    def release(self, lease: DeliveryHandle, *, has_failed: bool = False) -> None:
+        if self._needs_room or has_failed or not self._parts.wake_ups.is_notified:
+            super().release(lease, has_failed=has_failed)
+        else:  # A fetch would find nothing, unless a notification wakes the loop.
+            self.held.pop(lease, None)
+
+    def _lose(self, leases: Iterable[DeliveryHandle], by: LostBy) -> None:
+        super()._lose(leases, by)
+        self.wake_up.set()
 
     def give_head_start(self) -> None:
         """Let other consumers fetch due messages first, as this one has left a message for another build."""
@@ -184,7 +201,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 await asyncio.sleep(1)
 
     async def _fetch_once(self) -> None:
-        # Each settlement wakes this loop, too. A sink that is still busy can wait for a look that takes no lock.
+        # A settlement can wake this loop, too. A sink that is still busy can wait for a look that takes no lock.
         is_sink_busy = self._least_fetch > 1 and bool(self.held)
         self._expects_messages = self._expects_messages or (self.wake_up.is_set and not is_sink_busy)
         self.wake_up.clear()
@@ -197,7 +214,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             del self._lapsed[: len(lapsed)]
             return
         free = self._prefetch - len(self.held)
-        if not is_active or self._is_paused or self._is_stopped or free < self._least_fetch:
+        self._needs_room = free < self._least_room
+        if not is_active or self._is_paused or self._is_stopped or self._needs_room:
             await self.wake_up.wait(self._standby_seconds())
             return
         room = min(free, MAX_MESSAGES_PER_FETCH)
@@ -205,6 +223,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if taken is None:
             return
         count = len(taken.rows)
+        self._has_backlog = count == room
         self._next_due_at = None if taken.next_due_seconds is None else self._clock.monotonic() + taken.next_due_seconds
         if count or taken.expired_count:
             self._idle_poll_seconds = FIRST_POLL_SECONDS
@@ -213,6 +232,12 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         await self.wake_up.wait(self._poll_seconds())
         if not self.wake_up.is_set:
             self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._parts.wake_ups.poll_seconds)
+
+    @property
+    def _least_room(self) -> int:
+        if self._least_fetch == 1 or self._has_backlog:
+            return self._least_fetch
+        return max(self._prefetch - FEW_LEFT, self._least_fetch)
 
     async def _fetch(self, room: int) -> FetchResult | None:
         queue_id = self.queue_id

@@ -1,4 +1,4 @@
-"""A partition that handles one message at a time fetches when half of its prefetch is free."""
+"""A partition that handles one message at a time fetches many at once."""
 
 import asyncio
 
@@ -57,3 +57,23 @@ async def test_with_concurrency_each_free_place_is_filled_at_once(tmp_path):
         async with ledger.consume(handle, concurrency=8, prefetch=8):
             await until(lambda: handled == [7, 8, 9, 10, 11])
             may_end.set()
+
+
+async def test_a_busy_partition_lets_new_messages_gather_until_it_has_few_left(tmp_path, statements):
+    may_end = asyncio.Event()
+    handled = []
+
+    async def handle(number: int) -> None:
+        await may_end.wait()
+        handled.append(number)
+
+    async with acemq.connect(f"sqlite:///{tmp_path}/broker.db") as mq:
+        ledger = await mq.ordered("ledger", int).partitions(1).keyed_by(str).declare()
+        async with ledger.consume(handle):
+            for number in range(12):
+                await ledger.send(number)
+                await asyncio.sleep(0.01)  # A fetch would have its turn now.
+            may_end.set()
+            await until(lambda: len(handled) == 12)
+    assert handled == list(range(12))
+    assert len([each for each in statements if each.startswith("SELECT 1 FROM acemq_exclusive")]) <= 7
