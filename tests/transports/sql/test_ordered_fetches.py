@@ -64,16 +64,17 @@ async def test_a_busy_partition_lets_new_messages_gather_until_it_has_few_left(t
     handled = []
 
     async def handle(number: int) -> None:
-        await may_end.wait()
         handled.append(number)
+        await may_end.wait()
 
     async with acemq.connect(f"sqlite:///{tmp_path}/broker.db") as mq:
         ledger = await mq.ordered("ledger", int).partitions(1).keyed_by(str).declare()
         async with ledger.consume(handle):
             for number in range(12):
                 await ledger.send(number)
+                await until(lambda: handled)
                 await asyncio.sleep(0.01)  # A fetch would have its turn now.
             may_end.set()
             await until(lambda: len(handled) == 12)
     assert handled == list(range(12))
-    assert len([each for each in statements if each.startswith("SELECT 1 FROM acemq_exclusive")]) <= 7
+    assert sum(FETCH in each for each in statements) <= 7
