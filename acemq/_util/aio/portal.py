@@ -60,15 +60,20 @@ class Portal:
         """
         self._check()
         done: Future[T] = Future()
-        tasks: list[asyncio.Task[T]] = []
+        tasks: list[asyncio.Task[None]] = []
 
-        async def run() -> T:
-            return await work()
+        # A task that starts eagerly and hands over its own outcome saves two turns of the loop.
+        async def run() -> None:
+            try:
+                done.set_result(await work())
+            except asyncio.CancelledError:
+                done.set_exception(self._closed())
+                raise
+            except BaseException as error:
+                done.set_exception(error)
 
         def start() -> None:
-            task = self._loop.create_task(run())
-            tasks.append(task)
-            task.add_done_callback(partial(_hand_over, done, self._closed))
+            tasks.append(asyncio.Task(run(), loop=self._loop, eager_start=True))
 
         def cancel() -> None:
             for task in tasks:
