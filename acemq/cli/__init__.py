@@ -10,6 +10,7 @@ exit_codes.py  how errors end a command          bulk.py       preview and confi
 `jobs/access.py` and `sources.py` open them. Each other file is named after its commands.
 """
 
+import gc
 import sys
 
 from acemq.errors import MissingExtraError
@@ -26,5 +27,6 @@ def main() -> None:
         sys.exit(2)
     from acemq.cli.exit_codes import prepare_process
 
+    gc.freeze()  # Modules are never garbage. Searching them for cycles takes a fifth of a short command's time.
     prepare_process()
     app(sys.argv[1:], prog_name="acemq")
