@@ -30,6 +30,7 @@ from benches import (
     groups,
     growth,
     imports,
+    interfaces,
     jobs,
     kafka,
     memory,
@@ -102,6 +103,7 @@ ASKED_FOR = (
     "streams",
     "releases",
     "growth",
+    "interfaces",
 )
 """Suites that take long or need more packages. They run only if they are named."""
 INCLUDED = {"jobs": ("django", "drivers")}
@@ -237,11 +239,19 @@ def _service(rounds: int, quick: bool, only: str) -> Results:
 
 
 def _distant(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="600") as database:
+    with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="800") as database:
         with distant.measures(_processes_of(server, database), database, quick=quick) as measures:
             runs = distant.with_faster_faststream(_runs(measures, rounds, only))
         broker = _versions_of(server, database)
     return conclude("distant", _of(distant.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+
+
+def _interfaces(rounds: int, quick: bool, only: str) -> Results:
+    with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database:
+        places = databases.Places({databases.POSTGRESQL: database}, Path())
+        runs = _runs(interfaces.measures(server.url, places, quick=quick), rounds, only)
+        broker = _versions_of(server, database)
+    return conclude("interfaces", _of(interfaces.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _backup(rounds: int, quick: bool, only: str) -> Results:
@@ -412,6 +422,7 @@ RUN: dict[str, Suite] = {
     "outbox": _outbox,
     "service": _service,
     "distant": _distant,
+    "interfaces": _interfaces,
     "backup": _backup,
     "releases": _releases,
     "growth": _growth,

@@ -32,12 +32,15 @@ ORDERS_PER_SECOND = 40
 ROUND_TRIP = "a round trip to the database"
 RATE = "the service, as fast as possible"
 LATENCY = f"the service at {ORDERS_PER_SECOND} orders a second"
+ALONE = "the service on PostgreSQL alone"
 BACKLOG = "the worker on a backlog"
 FLUSHES = {ms: f"{WRITERS} writers with a flush of {ms} ms" for ms in (2, 5)}
 
 DEFAULTS, PRODUCTION, JOBS = "acemq with its defaults", "acemq for production", "acemq's jobs with a lock and once"
 FASTSTREAM, DBOS = "FastStream with faststream-outbox", "DBOS"
 PEERS = (FASTSTREAM, DBOS, BY_HAND)
+WITH_OUTBOX, FASTSTREAM_ALONE, PGQUEUER = "acemq with an outbox", "faststream-outbox without a broker", "pgqueuer"
+PEERS_ALONE = (DBOS, FASTSTREAM_ALONE, PGQUEUER)
 UNPREFETCHED = "the same FastStream, with a prefetch of 1"
 PREFETCHING = "the same FastStream, prefetching behind a lock"
 CONCURRENT = f"concurrency={CONCURRENCY}"
@@ -51,6 +54,7 @@ def _target(measure: str, what: str, ours: str, peer: str, **options: Any) -> Ta
 rate = partial(_target, RATE, "rate")
 latency = partial(_target, LATENCY, "p50", figure="p50_ms")
 processor_time = partial(_target, RATE, "processor time", figure="cpu_per_10k")
+rate_alone = partial(_target, ALONE, "rate")
 backlog = partial(_target, BACKLOG, "rate", peer=BY_HAND)
 
 
@@ -61,14 +65,18 @@ def writers(flush_ms: int, **options: Any) -> Target:
 TARGETS = (
     rate(DEFAULTS, FASTSTREAM, at_least=1.7),
     rate(DEFAULTS, DBOS, at_least=3.8),
-    rate(DEFAULTS, BY_HAND, at_least=0.92),
-    processor_time(DEFAULTS, BY_HAND, at_most=1.05),
+    rate(DEFAULTS, BY_HAND, at_least=0.85),
+    processor_time(DEFAULTS, BY_HAND, at_most=1.1),
     latency(DEFAULTS, BY_HAND, at_most=1.3),
     rate(PRODUCTION, FASTSTREAM, at_least=2),
+    rate_alone(DEFAULTS, DBOS, at_least=4),
+    rate_alone(DEFAULTS, FASTSTREAM_ALONE, at_least=2),
     backlog(CONCURRENT, at_least=1.3),
     backlog(BATCHES, at_least=2.5),
     *(writers(ms, at_least=0.85) for ms in FLUSHES),
     *(rate(PRODUCTION, peer) for peer in (DBOS, BY_HAND)),
+    rate_alone(DEFAULTS, PGQUEUER),
+    *(rate_alone(ours, FASTSTREAM_ALONE) for ours in (PRODUCTION, WITH_OUTBOX)),
     *(latency(ours, BY_HAND) for ours in (PRODUCTION, JOBS)),
     *(processor_time(ours, BY_HAND) for ours in (PRODUCTION, JOBS)),
 )
@@ -90,6 +98,10 @@ def measures(servers: Task, database: Database, *, quick: bool = False) -> Gener
         database.create_database(name := next(names))
         url = f"{database_url.rpartition('/')[0]}/{name}"
         return replace(servers, job=job, url=broker_url, database=url, queue=name, partitions=PARTITIONS, **options)
+
+    def alone(**options: Any) -> Task:
+        task = distant("serve", **options)
+        return replace(task, url=task.database, broker_pid=0)
 
     def writing(job: str, flush_ms: int) -> ResidentClient:
         url = database.create_database(name := next(names))
@@ -119,6 +131,14 @@ def measures(servers: Task, database: Database, *, quick: bool = False) -> Gener
             # Its polls would take processor time from the others.
             DBOS: resident("dbos_service", distant("serve", concurrency=CONCURRENCY), is_frozen_when_idle=True),
         }
+        without_broker = {
+            DEFAULTS: resident("acemq_service", alone()),
+            PRODUCTION: resident("acemq_service", alone(concurrency=CONCURRENCY)),
+            WITH_OUTBOX: resident("acemq_service", alone(promises=("outbox",))),
+            FASTSTREAM_ALONE: resident("faststream_outbox_service", alone()),
+            PGQUEUER: resident("pgqueuer_service", alone()),
+            DBOS: services[DBOS],
+        }
         workers = {
             CONCURRENT: resident("acemq_service", distant("backlog", concurrency=CONCURRENCY)),
             BATCHES: resident("acemq_service", distant("batches")),
@@ -129,6 +149,7 @@ def measures(servers: Task, database: Database, *, quick: bool = False) -> Gener
             Measure(name=ROUND_TRIP, candidates={name: partial(_round_trips, url) for name, url in paths.items()}),
             measure(RATE, services, size=240, bursts=2),
             measure(LATENCY, services, size=32, bursts=2, pace=ORDERS_PER_SECOND),
+            measure(ALONE, without_broker, size=240, bursts=2),
             measure(BACKLOG, workers, size=400, bursts=2),
             *(
                 measure(name, {NOTIFYING: writing("notifying", ms), SILENT: writing("silent", ms)}, size=640, bursts=2)

@@ -69,8 +69,17 @@ TARGETS: Sequence[Target] = (
         for way in (ASYNCPG, PSYCOPG)
     ),
     _round_trips(DJANGO_TASKS, ATOMIC, 6),
-    _round_trips(GET_RESULT, OURS, 2),
+    _round_trips(LONE, ON[PGBOUNCER], 6),
+    _round_trips(GET_RESULT, OURS, 1),
     Target(name=f"{DJANGO_TASKS}, {ATOMIC}: rate, of {TASKS_DB}", measure=DJANGO_TASKS, ours=ATOMIC, peer=TASKS_DB),
+    Target(
+        name=f"{GET_RESULT}: processor time, of {TASKS_DB}",
+        measure=GET_RESULT,
+        ours=OURS,
+        peer=TASKS_DB,
+        figure="cpu_per_10k",
+        at_most=1,
+    ),
     Target(name=f"{GET_RESULT}: p50, of {TASKS_DB}", measure=GET_RESULT, ours=OURS, peer=TASKS_DB, figure="p50_ms"),
     Target(
         name=f"{REPLAY}: round trips for each, beyond two dry runs",
@@ -79,6 +88,7 @@ TARGETS: Sequence[Target] = (
         figure="further_round_trips",
         at_most=4,
     ),
+    _round_trips(ORDERED, ON[ASYNCPG], 1),
     _round_trips(ORDERED, ON[MARIADB], 7),
 )
 
@@ -177,7 +187,10 @@ def _of_others(places: Places, *, quick: bool) -> Iterator[Measure]:
             str(ON[MARIADB]): run("acemq_round_trips", ordering, MARIADB),
         },
     }
-    return (Measure(name=name, candidates=runs, most_rounds=1) for name, runs in candidates.items())
+    return (
+        Measure(name=name, candidates=runs, most_rounds=None if name == GET_RESULT else 1)
+        for name, runs in candidates.items()
+    )
 
 
 def _timed_and_counted(run: Callable[[bool], Figures], quick: bool) -> Callable[[], Figures]:

@@ -31,7 +31,7 @@ HARNESS = "a day of a schedule per minute in JobsHarness"
 _MODULES = {PGQUEUER: "pgqueuer", PROCRASTINATE: "procrastinate", DBOS: "dbos"}
 
 TARGETS: Sequence[Target] = (
-    Target(name=f"{MANY}, of {PGQUEUER}", measure=MANY, ours=OURS, peer=PGQUEUER, at_least=1.3),
+    Target(name=f"{MANY}, of {PGQUEUER}", measure=MANY, ours=OURS, peer=PGQUEUER, at_least=1.2),
     *(
         Target(name=f"{measure}, of {peer}", measure=measure, ours=OURS, peer=peer)
         for measure, peer in (

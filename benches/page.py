@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from benches import backup, children, distant, drivers, group_rates, growth
+from benches import backup, children, distant, drivers, group_rates, growth, interfaces
 from benches.results import Results, Spread, read, shown, two_digits
 from benches.targets import Target, Verdict
 
@@ -36,6 +36,7 @@ TITLES = {
     "retries": "Retry queues on RabbitMQ",
     "million": "A million messages",
     "patterns": "Patterns",
+    "interfaces": "Interfaces and commands",
     "outbox": "Outbox and unit of work",
     "memory": "The memory transport",
     "telemetry": "Metrics and traces",
@@ -173,12 +174,14 @@ def _goals_of(targets: Iterable[Target]) -> dict[str, str]:
 
 
 _DISTANT, _FOR_PRODUCTION = "A whole service, 1 ms away: rate", "A whole service for production, 1 ms away: rate"
+_ALONE = "A whole service on PostgreSQL alone, 1 ms away: rate"
 _MAIN = {
     "distant": {
         **{distant.rate(distant.DEFAULTS, peer).name: _DISTANT for peer in distant.PEERS},
         distant.latency(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: median latency",
         distant.processor_time(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: processor time",
         **{distant.rate(distant.PRODUCTION, peer).name: _FOR_PRODUCTION for peer in distant.PEERS},
+        **{distant.rate_alone(distant.DEFAULTS, peer).name: _ALONE for peer in distant.PEERS_ALONE},
         distant.backlog(distant.CONCURRENT).name: "Its worker on a backlog, 1 ms away, with `concurrency=16`",
         distant.backlog(distant.BATCHES).name: "Its worker on a backlog, 1 ms away, with a batch handler",
         **{distant.writers(ms).name: f"Rate of {measure}" for ms, measure in distant.FLUSHES.items()},
@@ -240,6 +243,7 @@ _MAIN = {
     },
     "jobs": {"work off a backlog, 200 at once, of pgqueuer": "PostgreSQL: run jobs, 200 at once"},
     "drivers": _goals_of(drivers.TARGETS),
+    "interfaces": _goals_of(interfaces.TARGETS),
     "steps": {
         "empty steps of a lone workflow, of DBOS": "PostgreSQL: empty steps of a lone workflow",
         "steps that insert a row in their transaction, of DBOS": "PostgreSQL: steps of jobs, with `once`",

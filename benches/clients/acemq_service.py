@@ -1,6 +1,7 @@
 """The service on acemq, written as `examples/payments` is.
 
-It has the defaults, or with `Task.concurrency` the options that the manual recommends for production.
+It has the defaults, or with `Task.concurrency` the options that the manual recommends for production. If its broker
+is its database, it sends in the writer's transaction, as the manual recommends, unless `Task.promises` has `outbox`.
 """
 
 from contextlib import AbstractAsyncContextManager
@@ -31,7 +32,7 @@ class WithAcemq:
         self._task = task = ledger.task
         self._engine = ledger.engine
         self._app = app = acemq.App(task.url, name="ledger", database=ledger.engine)
-        self._outbox = app.outbox()
+        self._outbox = app.outbox() if task.url != task.database or "outbox" in task.promises else None
         self._queue = app.ordered(task.queue, Order).partitions(task.partitions).keyed_by(key_of)
 
         @app.once(session=ledger.sessions)
@@ -60,7 +61,7 @@ class WithAcemq:
 
     async def create(self) -> None:
         await self._app.create_tables()
-        if self._task.job == "serve":
+        if self._task.job == "serve" and self._outbox is not None:
             await add_published(self._engine)
 
     async def fill(self, orders: list[Order]) -> None:
@@ -70,6 +71,8 @@ class WithAcemq:
             await queue.send_many(orders)
 
     async def send(self, session: AsyncSession, order: Order) -> object:
+        if self._outbox is None:
+            return await self._queue.send(order, transaction=session)
         return await self._outbox.bind(session).send(self._queue, order)
 
     def running(self) -> AbstractAsyncContextManager[object]:

@@ -88,6 +88,7 @@ class Ledger:
         self.task, self.engine = task, engine_of(task)
         self.sessions = async_sessionmaker(self.engine, sync_session_class=Observed)
         self.after_placing: Callable[[Order], object] = lambda order: None
+        self.keeps_order = True
         self._placed: dict[int, float] = {}
         self._handled: list[tuple[Order, float]] = []
         self._orders: list[Order] = []
@@ -167,7 +168,8 @@ class Ledger:
     async def _end_burst(self, stopwatch: Stopwatch) -> Burst:
         await self._all_handled.wait()
         burst = stopwatch.stop(len(self._orders))
-        check_order(self._orders, [order for order, _ in self._handled])
+        handled = [order for order, _ in self._handled]
+        check_order(self._orders, handled if self.keeps_order else sorted(handled, key=lambda order: order.id))
         async with self.sessions() as session:
             booked = await session.scalar(select(func.sum(Account.bookings)))
         if booked != self._total:
