@@ -27,6 +27,9 @@ DATACLASSES = "handle 3,000 dataclasses in 124 kB"
 PARTITIONS = "64 partitions on PostgreSQL with a backlog of 100 kB each"
 HELP, START = "--help", "start a worker without a server, and stop it"
 
+_FEW_ROUNDS = 3
+"""For the measures without a goal."""
+
 
 def _cpu(measure: str, ours: str, peer: str, figure: str = "cpu_per_10k", at_most: float | None = None) -> Target:
     name = f"{measure}, {ours}: processor time, of {peer}"
@@ -69,10 +72,14 @@ def measures(url: str, places: Places, *, quick: bool = False) -> Sequence[Measu
         books = {SQLALCHEMY: on_database("book", booking), DJANGO: on_database("book_in_django", booking)}
         return (
             *(
-                Measure(name=measure.format(name), candidates={way: on_broker(job, size) for way, job in ways.items()})
+                Measure(
+                    name=measure.format(name),
+                    candidates={way: on_broker(job, size) for way, job in ways.items()},
+                    most_rounds=_FEW_ROUNDS,
+                )
                 for measure, ways in jobs.items()
             ),
-            Measure(name=BOOK.format(name), candidates=books),
+            Measure(name=BOOK.format(name), candidates=books, most_rounds=_FEW_ROUNDS),
         )
 
     large = Task(job="", count=200)

@@ -28,6 +28,8 @@ WAKING, FETCH, IDLE = "from the enqueue to the handler", "fetch 10 jobs", "idle 
 SAGAS = "sagas of three steps, 200 at once"
 HARNESS = "a day of a schedule per minute in JobsHarness"
 
+_FEW_ROUNDS = 2
+"""For the measures without a goal."""
 _MODULES = {PGQUEUER: "pgqueuer", PROCRASTINATE: "procrastinate", DBOS: "dbos"}
 
 TARGETS: Sequence[Target] = (
@@ -126,13 +128,23 @@ def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
                 ON_SQLITE: run("acemq_jobs", many, SQLITE),
             },
         ),
-        Measure(name=SAGAS, candidates=beside(replace(many, job="sagas", count=some(3_000, 10_000)), DBOS)),
-        Measure(name=TEN, candidates=beside(ten, PGQUEUER, PROCRASTINATE)),
         Measure(
-            name=ENQUEUE, candidates=beside(one_by_one) | {BY_HAND: run("raw_sql", replace(one_by_one, job="insert"))}
+            name=SAGAS,
+            candidates=beside(replace(many, job="sagas", count=some(3_000, 10_000)), DBOS),
+            most_rounds=_FEW_ROUNDS,
         ),
-        Measure(name=BATCHES, candidates=beside(batches, PGQUEUER)),
-        Measure(name=WAKING, candidates=beside(waking) | {NOTIFY: run("raw_sql", replace(waking, job="notify"))}),
+        Measure(name=TEN, candidates=beside(ten, PGQUEUER, PROCRASTINATE), most_rounds=_FEW_ROUNDS),
+        Measure(
+            name=ENQUEUE,
+            candidates=beside(one_by_one) | {BY_HAND: run("raw_sql", replace(one_by_one, job="insert"))},
+            most_rounds=_FEW_ROUNDS,
+        ),
+        Measure(name=BATCHES, candidates=beside(batches, PGQUEUER), most_rounds=_FEW_ROUNDS),
+        Measure(
+            name=WAKING,
+            candidates=beside(waking) | {NOTIFY: run("raw_sql", replace(waking, job="notify"))},
+            most_rounds=_FEW_ROUNDS,
+        ),
         Measure(
             name=FETCH,
             candidates={

@@ -1,6 +1,6 @@
 """Renders the results as Markdown for the documentation."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 
 from benches import backup, children, distant, drivers, group_rates, growth, interfaces
@@ -51,15 +51,15 @@ FIGURES = {
     "rate": "messages a second",
     "p50_ms": "p50, ms",
     "p99_ms": "p99, ms",
-    "cpu_per_10k": "processor seconds for 10,000 messages",
+    "cpu_per_10k": "CPU seconds for 10,000 messages",
     "broker_cpu_per_10k": "those of the broker",
     "database_cpu_per_10k": "those of the database",
     "total_cpu_per_10k": "all three",
     "rss_mb": "peak memory, MB",
     "grown_mb": "memory growth, MB",
     "ms": "ms",
-    "cpu_ms": "processor ms",
-    "us": "processor µs",
+    "cpu_ms": "CPU ms",
+    "us": "CPU µs",
     "queries": "queries a second",
     "commands": "commands in 5 s",
     "writes": "writing transactions for a message",
@@ -67,7 +67,7 @@ FIGURES = {
     "statement_ms_first": "ms of statements in a second, at first",
     "statement_ms_aged": "after 90,000",
     "statement_ms_old": "after 900,000",
-    "server_ms_first": "processor ms of the server in a second, at first",
+    "server_ms_first": "CPU ms of the server in a second, at first",
     "server_ms_aged": "after 90,000",
     "server_ms_old": "after 900,000",
     "rate_aged": "messages a second after 90,000",
@@ -120,7 +120,7 @@ def where(*suites: Results) -> str:
     rounds = each((min(counts), max(counts)), " to ")
     servers = each((server for suite in suites for server in (suite.machine.broker or "").split(", ")), ", ")
     programs = each((servers, each(suite.machine.python for suite in suites)), " and ")
-    hardware = each(f"{suite.machine.cpus} processors ({suite.machine.system})" for suite in suites)
+    hardware = each(f"{suite.machine.cpus} CPUs ({suite.machine.system})" for suite in suites)
     return (
         f"Measured on {dates}{commits and f' at {commits}'} in {rounds} round{'s' * (rounds != '1')}, "
         f"with {programs} on {hardware}."
@@ -253,11 +253,11 @@ _MAIN = {
         "work off Django tasks with one query, 2 worker processes, of Celery on Redis": "PostgreSQL: run Django tasks"
     },
     "telemetry": {
-        "processor time, consume and acknowledge, metrics, use_fast_metrics()": (
+        "CPU time, consume and acknowledge, metrics, use_fast_metrics()": (
             "Processor time to consume with `--metrics-port`"
         ),
-        "processor time, send, metrics": "Processor time to send with the metrics of an unchanged SDK",
-        "processor time, send, traces, 1 % sampled": "Processor time to send with 1 % of traces",
+        "CPU time, send, metrics": "Processor time to send with the metrics of an unchanged SDK",
+        "CPU time, send, traces, 1 % sampled": "Processor time to send with 1 % of traces",
     },
 }
 """Text of each row of the summary, by its suite and the name of its target. The report leaves these targets out."""
@@ -265,14 +265,17 @@ _HEADLINE = {
     (_DISTANT, distant.FASTSTREAM),
     (_DISTANT, distant.DBOS),
     (_DISTANT, distant.BY_HAND),
+    ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
+}
+"""Rows of the summary that the README shows, each with its peer."""
+_OF_PARTS = {
     ("RabbitMQ: consume", "FastStream"),
     ("Kafka: consume", "FastStream"),
     ("Redis: run jobs, 200 at once", "arq"),
-    ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
     ("PostgreSQL: steps of jobs, with `once`", "DBOS"),
     ("PostgreSQL: run Django tasks", "Celery on Redis"),
 }
-"""Rows of the summary that the README shows, each with its peer."""
+"""Further rows, which the manual shows."""
 
 
 def _main(folder: Path) -> Iterator[tuple[str, Verdict, Results]]:
@@ -303,7 +306,17 @@ def service(folder: Path = PUBLISHED) -> str:
         for name, fast in measures.get(distant.RATE, {}).items()
         if name not in (distant.UNPREFETCHED, distant.PREFETCHING)  # The faster of them has a row of its own.
     )
-    return table(("", "orders a second", "median latency, ms", "the client's processor ms for an order"), rows)
+    return table(("", "orders a second", "median latency, ms", "the client's CPU ms for an order"), rows)
+
+
+def service_alone(folder: Path = PUBLISHED) -> str:
+    """Return a row for each way to build the whole service without a broker, and how all were measured."""
+    results = read(folder / "distant.json")
+    rows = (
+        (name, _cell("rate", found["rate"]), shown(found["cpu_per_10k"].median / 10))
+        for name, found in results.measures.get(distant.ALONE, {}).items()
+    )
+    return f"{table(('', 'orders a second', "the client's CPU ms for an order"), rows)}\n\n{where(results)}"
 
 
 def during_backup(folder: Path = PUBLISHED) -> str:
@@ -360,27 +373,22 @@ def unit_costs(folder: Path = PUBLISHED) -> str:
     return table(("one more", *(growth.FIGURES[figure] for figure in _UNIT_FIGURES)), rows)
 
 
-def machines(folder: Path = PUBLISHED) -> str:
-    """Say where and when the suites of the summary were measured."""
-    return where(*(results for *_, results in _main(folder)))
-
-
-def _headlines(folder: Path) -> list[tuple[str, Verdict, Results]]:
-    return [(row, each, results) for row, each, results in _main(folder) if (row, each.target.peer) in _HEADLINE]
-
-
-def headline_ratios(folder: Path = PUBLISHED) -> str:
-    """Return the few rows of the summary that the README shows."""
+def _ratios(folder: Path, wanted: Collection[tuple[str, str]]) -> str:
+    """Return these rows of the summary, and how they were measured."""
+    found = [(row, each, results) for row, each, results in _main(folder) if (row, each.target.peer) in wanted]
     rows = (
         ("A whole service" if row == _DISTANT else row, each.target.peer or "", f"{two_digits(each.median)} ×")
-        for row, each, _ in _headlines(folder)
+        for row, each, _ in found
     )
-    return table(("", "compared with", "acemq"), rows)
+    return f"{table(('', 'compared with', 'acemq'), rows)}\n\n{where(*(results for *_, results in found))}"
 
 
 def headline(folder: Path = PUBLISHED) -> str:
-    """Return these rows, and how they were measured."""
-    return f"{headline_ratios(folder)}\n\n{where(*(results for *_, results in _headlines(folder)))}"
+    return _ratios(folder, _HEADLINE)
+
+
+def ratios_of_parts(folder: Path = PUBLISHED) -> str:
+    return _ratios(folder, _OF_PARTS)
 
 
 def costs(folder: Path = PUBLISHED) -> str:

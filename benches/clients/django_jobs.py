@@ -102,12 +102,16 @@ def get_result(task: Task, round_trips: Callable[[], int]) -> Figures:
     with _running(_commands(task)[0]):
         is_finished = _Runs().wait_until(lambda: read_order.get_result(result.id).is_finished, _START_SECONDS)
     assert is_finished, "the worker ran no task"
-    took, trips = list[float](), round_trips()
+    took, trips, cpu = list[float](), round_trips(), time.process_time()
     for _ in range(task.count):
         began = time.perf_counter()
         read_order.get_result(result.id)
         took.append(time.perf_counter() - began)
-    return {"p50_ms": percentiles(took)["p50_ms"], "round_trips": round((round_trips() - trips) / task.count, 1)}
+    return {
+        "p50_ms": percentiles(took)["p50_ms"],
+        "cpu_per_10k": round((time.process_time() - cpu) / task.count * 10_000, 4),
+        "round_trips": round((round_trips() - trips) / task.count, 1),
+    }
 
 
 def enqueue(task: Task, _: object) -> Figures:

@@ -1,11 +1,8 @@
-"""The figures of a bad day, and what the README and the manual show of the stored days."""
-
-from math import ceil
+"""The figures of a bad day, and what the manual shows of the stored days."""
 
 import msgspec
 
 from benches.page import table
-from benches.results import about
 from tests.bad_day import Figure
 from tests.soak.results import STORED, file_stem
 
@@ -46,33 +43,6 @@ class DayResult(msgspec.Struct, frozen=True, kw_only=True):
 
     def __str__(self):
         return "\n".join([_table([self]), *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
-
-
-def stored_days_headline(folder=STORED_DAYS):
-    """Return the paragraph of the README."""
-    days = stored_days(folder)
-    figures = [figure for day in days for figure in day.figures]
-    longest = max(figure.value for figure in figures if "standstill" in figure.name)
-    missed = [figure for figure in figures if not figure.holds]
-    outcome = "Each was booked once and in order."
-    if any(map(_is_final_check, missed)):
-        outcome = "The final check of the results failed."
-    payments = sum(day.payments for day in days)
-    return (
-        f"In an [outage test](docs/reference/soak.md#the-bad-day), a service took {about(payments)} payments\n"
-        f"through failovers, frozen processes and rollbacks, without an operator. {outcome}\n"
-        f"Apart from the outages themselves, no account waited more than {ceil(longest)} s for its next booking."
-        f"{_admission(missed, len(figures)) if missed else ''}"
-    )
-
-
-def _admission(missed, checks):
-    if len(missed) > 1:
-        return f"\nOf {about(checks)} checks, {len(missed)} missed their limits."
-    (figure,) = missed
-    is_time = figure.name.endswith(", s")
-    detail = f": a recovery took {figure.value:.0f} s instead of {figure.bound:g}" if is_time else ""
-    return f"\nOne of {about(checks)} checks missed its limit{detail}."
 
 
 def stored_days_table(folder=STORED_DAYS):

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.bad_day import Figure
-from tests.soak.day_results import DayResult, stored_days_headline, stored_days_table
+from tests.soak.day_results import DayResult, stored_days_table
 from tests.soak.results import origin_of
 
 
@@ -43,14 +43,3 @@ def test_the_manual_names_each_commit_at_which_a_run_was_measured():
     assert origin_of(days) == (
         "Measured on 2026-01-01 at `abc` or `def`, with PostgreSQL 15 as the database, on 2 CPUs."
     )
-
-
-def test_the_readme_has_the_longest_standstill_and_admits_each_failure(tmp_path):
-    day_on("Redis 8", Figure("scaling: standstill, s", 7.4, 5), Figure("lost effects", 0, 0)).store(tmp_path)
-    headline = stored_days_headline(tmp_path)
-    assert "once and in order" in headline
-    assert "more than 8 s" in headline
-    assert "One of 2 checks missed its limit: a recovery took 7 s instead of 5." in headline
-    day_on("PostgreSQL 15", Figure("lost effects", 1, 0)).store(tmp_path)
-    assert "once and in order" not in stored_days_headline(tmp_path)
-    assert "Of 3 checks, 2 missed their limits." in stored_days_headline(tmp_path)
