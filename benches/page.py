@@ -179,7 +179,7 @@ _MAIN = {
     "distant": {
         **{distant.rate(distant.DEFAULTS, peer).name: _DISTANT for peer in distant.PEERS},
         distant.latency(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: median latency",
-        distant.processor_time(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: processor time",
+        distant.processor_time(distant.DEFAULTS, distant.BY_HAND).name: "A whole service, 1 ms away: CPU time",
         **{distant.rate(distant.PRODUCTION, peer).name: _FOR_PRODUCTION for peer in distant.PEERS},
         **{distant.rate_alone(distant.DEFAULTS, peer).name: _ALONE for peer in distant.PEERS_ALONE},
         distant.backlog(distant.CONCURRENT).name: "Its worker on a backlog, 1 ms away, with `concurrency=16`",
@@ -197,7 +197,7 @@ _MAIN = {
             "Its worker on a backlog, with a batch handler and `executemany`"
         ),
         "the relay with one key, of awaited publishes": "The relay with one key",
-        "run jobs with 30 locks, 10 at once, processor time": "Processor time of a job with a lock",
+        "run jobs with 30 locks, 10 at once, processor time": "CPU time of a job with a lock",
     },
     "explain": {"a recent id with ten parts, ms": "`acemq explain` beside a million outbox records, ms"},
     "backup": {each.name: f"During a backup, {each.name}" for each in backup.TARGETS if each.promised},
@@ -253,11 +253,11 @@ _MAIN = {
         "work off Django tasks with one query, 2 worker processes, of Celery on Redis": "PostgreSQL: run Django tasks"
     },
     "telemetry": {
-        "CPU time, consume and acknowledge, metrics, use_fast_metrics()": (
-            "Processor time to consume with `--metrics-port`"
+        "processor time, consume and acknowledge, metrics, use_fast_metrics()": (
+            "CPU time to consume with `--metrics-port`"
         ),
-        "CPU time, send, metrics": "Processor time to send with the metrics of an unchanged SDK",
-        "CPU time, send, traces, 1 % sampled": "Processor time to send with 1 % of traces",
+        "processor time, send, metrics": "CPU time to send with the metrics of an unchanged SDK",
+        "processor time, send, traces, 1 % sampled": "CPU time to send with 1 % of traces",
     },
 }
 """Text of each row of the summary, by its suite and the name of its target. The report leaves these targets out."""

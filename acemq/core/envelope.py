@@ -125,25 +125,23 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         """
         headers = headers or h.NONE
         get = headers.get
-        text = _text
-        integer = h.integer
         identity = message_id_in(headers, message_id) or new_id()
         seen = first_seen_in(headers)
         return cls(
             id=identity,
             type=type_in(headers, routing_key),
-            version=max(integer(get(h.VERSION)) or 1, 1),
+            version=max(h.integer(get(h.VERSION)) or 1, 1),
             correlation_id=correlation_id_in(headers) or identity,
-            causation_id=text(get(h.CAUSATION)),
+            causation_id=h.text(get(h.CAUSATION)),
             attempt=attempt_in(headers),
             first_seen=from_millis(seen or to_millis(now or datetime.now(UTC))),
             age_known=seen is not None,
-            origin=text(get(h.ORIGIN)),
-            error=text(get(h.ERROR)),
-            claim=text(get(h.CLAIM)),
-            route=text(get(h.ROUTE)),
-            route_position=max(integer(get(h.ROUTE_POSITION)) or 0, 0),
-            route_id=text(get(h.ROUTE_ID)),
+            origin=h.text(get(h.ORIGIN)),
+            error=h.text(get(h.ERROR)),
+            claim=h.text(get(h.CLAIM)),
+            route=h.text(get(h.ROUTE)),
+            route_position=max(h.integer(get(h.ROUTE_POSITION)) or 0, 0),
+            route_id=h.text(get(h.ROUTE_ID)),
             headers=h.application(headers),
             carried=h.carried(headers),
         )
@@ -200,13 +198,6 @@ def replayed_at(headers: Headers) -> datetime | None:
         return at.replace(tzinfo=at.tzinfo or UTC).astimezone(UTC)
     except ValueError, OverflowError:
         return None
-
-
-def _text(value: object) -> str | None:
-    # Called seven times for each message. The value is nearly always text or missing.
-    if value is None:
-        return None
-    return value or None if type(value) is str else h.text(value)
 
 
 DEFAULT_TYPE = "message"

@@ -60,20 +60,16 @@ class Portal:
         """
         self._check()
         done: Future[T] = Future()
-        tasks: list[asyncio.Task[None]] = []
+        tasks: list[asyncio.Task[T]] = []
 
-        # A task that starts eagerly and hands over its own outcome saves two turns of the loop.
-        async def run() -> None:
-            try:
-                done.set_result(await work())
-            except asyncio.CancelledError:
-                done.set_exception(self._closed())
-                raise
-            except BaseException as error:
-                done.set_exception(error)
+        async def run() -> T:
+            return await work()
 
         def start() -> None:
-            tasks.append(asyncio.Task(run(), loop=self._loop, eager_start=True))
+            task = self._loop.create_task(run())
+            tasks.append(task)
+            # This comes a turn later, so a write that the call has scheduled has left when the caller continues.
+            task.add_done_callback(partial(_hand_over, done, self._closed))
 
         def cancel() -> None:
             for task in tasks:

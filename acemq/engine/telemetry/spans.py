@@ -8,7 +8,7 @@ from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 from opentelemetry import trace
-from opentelemetry.context import Context, attach, detach
+from opentelemetry.context import Context
 from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, Status, StatusCode, TraceFlags
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
@@ -68,29 +68,16 @@ def end_span(span: Span, outcome: str, error: BaseException | None = None) -> No
 
 def within_span(span: Span | None) -> AbstractContextManager[object]:
     """Make a span the current one. `end_span` records its outcome later."""
-    return nullcontext() if span is None else _CurrentSpan(span)
-
-
-class _CurrentSpan:
-    """Makes a span the current one. The generator of `trace.use_span` takes three times as long."""
-
-    __slots__ = ("_span", "_token")
-
-    def __init__(self, span: Span) -> None:
-        self._span = span
-
-    def __enter__(self) -> None:
-        self._token = attach(trace.set_span_in_context(self._span))
-
-    def __exit__(self, *_: object) -> None:
-        detach(self._token)
+    if span is None:
+        return nullcontext()
+    return trace.use_span(span, record_exception=False, set_status_on_exception=False)
 
 
 @contextmanager
 def span_of_block(span: Span, report: Reporter) -> Generator[Span]:
     """Make a span the current one, and end it with the block. It has failed if an error leaves the block."""
     try:
-        with _CurrentSpan(span):
+        with within_span(span):
             yield span
     except Exception as error:
         fail_span(span, report.shown(error))

@@ -140,8 +140,7 @@ class LifeCycle[P: OpenParts](ABC):
         parts = self._parts
         if parts is None or self._phase in _ENDED_PHASES:
             raise ClosedError(f"{self._name} is {'closed' if self._phase is not Phase.NEW else 'not open yet'}")
-        if not is_running_on(parts.loop):  # saves a call for each publish
-            self._check_loop(parts)
+        self._check_loop(parts)
         return parts
 
     def _check_loop(self, parts: P) -> None:
