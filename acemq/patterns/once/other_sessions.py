@@ -15,6 +15,7 @@ from acemq._drivers import django
 from acemq._drivers.sql.hooks import add_checkout_hook, add_hook, meet_at_first_statement, remove_hook
 from acemq._drivers.sql.joining import is_same_database
 from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
+from acemq.core.ack import Ack, Verdict
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.message import Message
 from acemq.core.run_transaction import RunSync, RunTransaction
@@ -107,6 +108,15 @@ class OtherSessions:
         self._has_handler_ended = True
         if self._refused is not None:
             raise self._refused
+
+    def warn_if_postponed(self, result: object) -> None:
+        """A handler that postpones its message may be waiting for a job that the rollback is about to undo."""
+        is_postponed = isinstance(result, Ack) and result.verdict not in (Verdict.REJECT, Verdict.PARK)
+        if is_postponed and self.transaction is not None and self.transaction.changed_jobs:
+            _warn_once(
+                f"handler {self._handler!r} enqueues, signals or cancels a job and then postpones its message, so "
+                "once() rolls that back. Let the handler succeed, and continue the work in a job"
+            )
 
     def end(self) -> None:
         """Allow all writes again, such as the record of a failure."""

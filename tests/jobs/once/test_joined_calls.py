@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from acemq import Ack, App, Depends, FatalError, Saga
 from acemq.engine.consuming import adapt_handler
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, Until, current_job
+from acemq.patterns.once.other_sessions import _warn_once
 from acemq.testing import JobsHarness, message
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
 from tests.jobs.once.roles import as_step_or_task, task_of
@@ -81,6 +82,20 @@ async def test_a_handler_moves_a_job_only_if_it_commits(shop, remind, kind, capl
     assert [await state_of(shop, each) for each in (old, made[1])] == ["dead", "pending"]
     assert old.id in caplog.text
     assert "outside of the transaction" not in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("answer", "warns"), [(Ack.reject("no room"), False), (None, False), (Ack.in_progress(1), True)]
+)
+@on_each_database
+async def test_a_handler_that_postpones_its_message_is_told_that_its_job_is_undone(shop, remind, answer, warns, caplog):
+    async def ask_for_rate(label: str, session: AsyncSession = shop.session):
+        await remind.enqueue()
+        return answer
+
+    _warn_once.cache_clear()
+    await deliver(shop, ask_for_rate)
+    assert ("postpones its message, so once() rolls that back" in caplog.text) is warns
 
 
 @on_each_database

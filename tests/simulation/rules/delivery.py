@@ -169,7 +169,7 @@ def relays_keep_their_waits(scenario, history):
     """A record that has failed is tried again after its wait. One that has met a blocked broker goes out with its end.
 
     outbox.md: "A message that no queue accepts is tried again after 1, 4, 16, 64 and 256 s"
-    outbox.md: "While the broker is away or blocked, the relay waits. This does not count as a failure."
+    outbox.md: "While the broker is unreachable or blocked, the relay waits. This does not count as a failure."
     """
     for send in scenario.sends:
         if not (scenario.flow_of(send.label).has_outbox and (copies := history.copies_of(send.label))):
