@@ -37,7 +37,8 @@ INTERNAL = {
     "is_too_old_on",
     "DbOffsetStore": "upgrade_on",
     "DbSchemaRegistry": "upgrade_on",
-    "DbOutboxStore": "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "
+    "DbOutboxStore": "listen_here own_relays "
+    "upgrade_on check_same body_of body_of_sync add_on position_of position_after position_before "
     "find_linked add_retired add_retired_sync",
     "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",

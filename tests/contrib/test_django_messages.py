@@ -125,6 +125,40 @@ async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank,
     assert bank.count("(SELECT id FROM acemq_jobs UNION SELECT id FROM acemq_jobs_done) t") == 600
 
 
+OWN_RELAY = """
+import asyncio
+from django.db import connection, transaction
+from django.test.utils import CaptureQueriesContext
+from acemq import App, Topology
+
+app = App("memory://", name="own", database=connection)
+app.declare(Topology().queue("numbers"))
+outbox = app.outbox(interval=3600)
+
+def send(number):
+    with CaptureQueriesContext(connection) as queries, transaction.atomic():
+        outbox.bind_sync(connection).send("numbers", number)
+    return any("pg_notify" in each["sql"] for each in queries)
+
+async def main():
+    async with app.lifespan():
+        for number in range(3):
+            await asyncio.sleep(0.2)  # The relay comes to rest.
+            has_notified = await asyncio.to_thread(send, number)
+            message = await app.mq.pull("numbers", int, wait=100)
+            print(message.payload, has_notified)
+    print(await asyncio.to_thread(send, 3))
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("database", ["postgresql"])
+def test_a_commit_wakes_the_relay_of_its_process_and_notifies_only_without_one(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert bank.manage("shell", "-c", OWN_RELAY).splitlines()[-4:] == ["0 False", "1 False", "2 False", "True"]
+
+
 @pytest.mark.parametrize("database", SERVERS)
 def test_an_outage_uses_no_attempt_without_once(bank):
     bank.manage("migrate", "--run-syncdb")

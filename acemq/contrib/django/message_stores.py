@@ -36,6 +36,7 @@ from acemq.stores.held import HELD_TABLE
 from acemq.stores.memory import MemoryIdempotencyStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from acemq.stores.sql.held import DbHeldStore
+from acemq.stores.sql.outbox.own_relays import OwnRelays
 
 
 def migrate_advice(alias: str) -> str:
@@ -257,6 +258,13 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
 
     def __init__(self, alias: str) -> None:
         super().__init__(alias, DbOutboxStore)
+        self._own_relays = OwnRelays()
+
+    @property
+    def _writer(self) -> DbOutboxStore:
+        writer = super()._writer
+        writer.own_relays = self._own_relays
+        return writer
 
     async def claim(self, most: int, /) -> Any:
         return await self._call("claim", most)
@@ -317,6 +325,9 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
             await self.table_owner.listen(wake)
         else:
             await asyncio.Event().wait()  # the harness wakes the relay
+
+    async def listen_here(self, wake: Callable[[], None], is_running: Callable[[], bool], /) -> None:
+        await self._own_relays.listen(wake, lambda: self._of_test is None and is_running())
 
     def _other_transaction_error(self) -> ConfigurationError:
         connection = "connection" if self.alias == DEFAULT_DB_ALIAS else f"connections[{self.alias!r}]"

@@ -137,7 +137,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             # The default pause grows fourfold with each failure. A given one doubles.
             "doublings": 2 if backoff is None else 1,
         }
-        self._own_relays = OwnRelays()
+        self.own_relays = OwnRelays()
+        """Set by Django's outbox, whose writers and relay have a store each."""
         self._set_up_or_defer(is_engine_deferred=source.is_deferred)
 
     def _set_up(self) -> None:
@@ -313,7 +314,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
             return Notifying.NEVER, None
         if notify_later is None:
             return Notifying.AT_ONCE, None
-        if relay := self._own_relays.find_running():
+        if relay := self.own_relays.find_running():
             return Notifying.LATER, functools.partial(wake_later, relay)
         return Notifying.IF_ALONE, functools.partial(notify_later, self._channel, "")
 
@@ -466,7 +467,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
 
     async def listen_here(self, wake: Callable[[], None], is_running: Callable[[], bool], /) -> None:
         """Called by a relay. While that is running, the writers of this store wake it instead of notifying all."""
-        await self._own_relays.listen(wake, is_running)
+        await self.own_relays.listen(wake, is_running)
 
     # Connections
 
