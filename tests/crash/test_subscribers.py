@@ -97,14 +97,16 @@ async def test_events_that_only_the_new_version_knows_survive_a_deployment(
         await new.ready()
         bus = mq.bus(routes(name))
         numbers = [str(number) for number in range(200)]
-        await bus.publish_many(event(number) for number in numbers for event in (OrderPlaced, OrderLost))
-        # The old process has got some of them, and retries them.
-        await until(lambda: any(line.attempt > 1 for line in services.recorder.lines("OrderLost:shipping")))
+        await bus.publish_many(event(number) for event in (OrderLost, OrderPlaced) for number in numbers)
+        # The old process has got its share of both classes, and leaves the unknown one to the others.
+        await until(lambda: services.count()["OrderPlaced:shipping"] == 200)
+        assert services.recorder.lines("OrderPlaced:shipping", pid=old.pid)
         old.terminate()
         assert await old.ended() == 0, old.last_words()
         services.start("shipping", knows_lost=True)
         await until(lambda: sum(services.count().values()) >= 400)
         assert services.count() == {"OrderPlaced:shipping": 200, "OrderLost:shipping": 200}
+        assert {line.attempt for line in services.recorder.lines("OrderLost:shipping")} == {1}
         assert (await mq.depth(f"{name}.shipping.dlq")).ready == 0
         left = {each["name"] for each in rabbitmq.list_queues("name") if name in each["name"]}
         await remove(mq, left, name)
