@@ -95,8 +95,8 @@ class QueryWrapper:
         if not self._is_connected:
             self._is_connected = True
             import_module("django.db.backends.signals").connection_created.connect(self._wrap)
-            with suppress(RuntimeError):  # the executor refuses work when the program ends
-                _executor().submit(self._wrap_own_thread)
+            if _has_async_thread():
+                _call_in_async_thread(self._wrap_own_thread)
 
     def _wrap_own_thread(self) -> None:
         for connection in sys.modules["django.db"].connections.all(initialized_only=True):
@@ -259,16 +259,23 @@ class _AsyncRuns:
         only_broken = len(self._running) > most_runs
         if (only_broken and self._is_check_queued) or not is_set_up():
             return
-        executor = _executor()
-        if getattr(executor, "_threads", True):  # without its thread, no async function has made a query yet
+        if _has_async_thread():
             self._is_check_queued = True
-            # The executor refuses work when the program ends.
-            with suppress(RuntimeError):
-                executor.submit(self._check, only_broken)
+            _call_in_async_thread(self._check, only_broken)
 
     def _check(self, only_broken: bool) -> None:
         self._is_check_queued = False
         close_old_connections(only_broken=only_broken)
+
+
+def _has_async_thread() -> bool:
+    """Without it, no `async` function has made a query yet. Once it is started, each run wakes it twice."""
+    return bool(getattr(_executor(), "_threads", True))
+
+
+def _call_in_async_thread[*Ts](call: Callable[[*Ts], None], *arguments: *Ts) -> None:
+    with suppress(RuntimeError):  # the executor refuses work when the program ends
+        _executor().submit(call, *arguments)
 
 
 def _executor() -> Any:

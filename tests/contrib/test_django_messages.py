@@ -159,6 +159,38 @@ def test_a_commit_wakes_the_relay_of_its_process_and_notifies_only_without_one(b
     assert bank.manage("shell", "-c", OWN_RELAY).splitlines()[-4:] == ["0 False", "1 False", "2 False", "True"]
 
 
+PLAIN_HANDLER = """
+import asyncio, threading
+from asgiref.sync import sync_to_async
+from django.db import connection
+from acemq import App, Topology
+
+app = App("memory://", name="plain", database=connection)
+app.declare(Topology().queue("numbers"))
+has_run = threading.Event()
+
+@app.consume("numbers", int)
+@app.once()
+def handle(number: int) -> None:
+    has_run.set()
+
+async def main():
+    async with app.lifespan():
+        await app.mq.send("numbers", 1)
+        assert await asyncio.to_thread(has_run.wait, 100)
+    earlier = threading.enumerate()
+    print("started before:", await sync_to_async(threading.current_thread)() in earlier)
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("database", ["postgresql"])
+def test_plain_handlers_do_not_start_the_thread_of_async_queries(bank):
+    bank.manage("migrate", "--run-syncdb")
+    assert bank.manage("shell", "-c", PLAIN_HANDLER).splitlines()[-1] == "started before: False"
+
+
 @pytest.mark.parametrize("database", SERVERS)
 def test_an_outage_uses_no_attempt_without_once(bank):
     bank.manage("migrate", "--run-syncdb")
