@@ -1,10 +1,12 @@
 """Runs a statement that every message needs from its compiled text, which saves a tenth of a millisecond."""
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from sqlalchemy import Connection, CursorResult, TextClause
+from sqlalchemy.dialects import registry
 from sqlalchemy.engine import Dialect
 
 
@@ -29,6 +31,12 @@ def execute_compiled(connection: Connection, statement: TextClause, given: Mappi
     if dialect.positional:
         return connection.exec_driver_sql(text, tuple(values))
     return connection.exec_driver_sql(text, {name: value for (name, _), value in zip(parameters, values, strict=True)})
+
+
+@lru_cache(maxsize=128)
+def pyformat_text(statement: TextClause, kind: str) -> str:
+    """Return the text for a cursor of Django on this kind of database."""
+    return str(statement.compile(dialect=registry.load(kind)(paramstyle="pyformat")))
 
 
 def _compile(statement: TextClause, dialect: Dialect) -> _Compiled:

@@ -2,17 +2,17 @@
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, nullcontext
-from functools import lru_cache, partial
+from functools import partial
 from typing import Any
 
 import sqlalchemy as sa
 from django.db import DatabaseError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from msgspec.structs import replace
-from sqlalchemy.dialects.postgresql.base import PGDialect
 from sqlalchemy.exc import DBAPIError
 
 from acemq._drivers.sql.borrowed_connection import borrow
+from acemq._drivers.sql.compiled import pyformat_text
 from acemq._drivers.sql.dialects import ErrorKind
 from acemq._drivers.sql.notifying import notify_later_in_django
 from acemq._drivers.sql.upgrades import upgrade
@@ -36,11 +36,6 @@ from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import EncodedResult, FencedId, Inserted, NewJob, Signal, Succeed
-
-
-@lru_cache(maxsize=128)
-def _for_postgresql(statement: sa.TextClause) -> str:
-    return str(statement.compile(dialect=PGDialect(paramstyle="pyformat")))  # type: ignore[no-untyped-call]
 
 
 class DjangoJobDatabase:
@@ -88,7 +83,7 @@ class DjangoJobDatabase:
     def _query(self, statement: sa.TextClause, values: Values) -> Sequence[Any]:
         """Django's own cursor needs no `atomic()` around one statement."""
         with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
-            cursor.execute(_for_postgresql(statement), values)
+            cursor.execute(pyformat_text(statement, self.vendor), values)
             return cursor.fetchall()
 
     def write[R](self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:

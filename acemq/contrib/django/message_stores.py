@@ -131,6 +131,9 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
     def _new_store(self, url: str) -> S:
         return self._kind(url)
 
+    def _new_writer(self, engine: sa.Engine) -> S:
+        return self._kind(engine)
+
     def _store_of_test(self, connection: object, clock: Clock) -> object:
         return self._kind(engine_on(connection))
 
@@ -139,7 +142,7 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
         """The store for the transactions of Django. It cannot connect."""
         database = self._database_name
         if database not in self._writers:
-            self._writers[database] = self._kind(borrow(driver_connection(self.alias)).engine)
+            self._writers[database] = self._new_writer(borrow(driver_connection(self.alias)).engine)
         return self._writers[database]
 
     @property
@@ -260,9 +263,8 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
         super().__init__(alias, DbOutboxStore)
         self._own_relays = OwnRelays()
 
-    @property
-    def _writer(self) -> DbOutboxStore:
-        writer = super()._writer
+    def _new_writer(self, engine: sa.Engine) -> DbOutboxStore:
+        writer = DbOutboxStore(engine)
         writer.own_relays = self._own_relays
         return writer
 

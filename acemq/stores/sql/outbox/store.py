@@ -7,14 +7,13 @@ from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, Engine, MetaData, Table, TextClause
-from sqlalchemy.dialects import registry
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers import django
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.commits import CommitNotifier, Committer, wake_after_commit
-from acemq._drivers.sql.compiled import execute_compiled
+from acemq._drivers.sql.compiled import execute_compiled, pyformat_text
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.errors import is_duplicate_key
@@ -259,8 +258,7 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         """Let a function of another library run the statements of SQLAlchemy."""
         if kind != self._engine.kind:
             raise ConfigurationError(f"the transaction is on {kind}, and the store on {self._engine.kind}")
-        dialect = registry.load(kind)(paramstyle="pyformat")
-        return lambda statement, given: run(str(statement.compile(dialect=dialect)), given)
+        return lambda statement, given: run(pyformat_text(statement, kind), given)
 
     def _on_connection(self, connection: Connection) -> tuple[RowWriter, Execute]:
         notifying, later = self._choose_notifying(
