@@ -152,12 +152,17 @@ async def book(task: Task) -> Figures:
     return meter.figures()
 
 
-def book_in_django(task: Task) -> Figures:
+def set_up_django(task: Task, **more: object) -> None:
+    """A `TaskHarness` may use the database, too."""
     url = urlsplit(task.database)
     address = {"HOST": url.hostname, "PORT": url.port, "USER": url.username, "NAME": url.path[1:]}
-    databases = {"default": {"ENGINE": "django.db.backends.postgresql", "CONN_MAX_AGE": None, **address}}
-    settings.configure(DATABASES=databases, INSTALLED_APPS=["acemq.contrib.django"], ACEMQ_APP="__main__.app")
+    database = {"ENGINE": "django.db.backends.postgresql", "CONN_MAX_AGE": None, "TEST": {"NAME": url.path[1:]}}
+    settings.configure(DATABASES={"default": database | address}, INSTALLED_APPS=["acemq.contrib.django"], **more)
     django.setup()
+
+
+def book_in_django(task: Task) -> Figures:
+    set_up_django(task, ACEMQ_APP="__main__.app")
     meter, loop = Meter(task.count, task.limit), asyncio.new_event_loop()
     app = acemq.App("memory://", name="bench", database=db.connection)
     globals()["app"] = app  # `migrate` looks for it there.
