@@ -138,7 +138,10 @@ def origin_of(runs):
 def origins_of(runs, days):
     """Return a list with an item for the runs of each commit, and one for the days."""
     by_commit = {run.commit: [each for each in runs if each.commit == run.commit] for run in runs}
-    items = [f"- **The soak on {names_of_brokers(same)}.** {origin_of(same)}" for same in by_commit.values()]
+    items = [
+        f"- **The soak on {' and '.join(run.broker for run in same)}.** {origin_of(same)}"
+        for same in by_commit.values()
+    ]
     return "\n".join([*items, f"- **The bad day.** {origin_of(days)}"])
 
 
