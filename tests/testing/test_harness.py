@@ -121,6 +121,20 @@ async def test_what_rabbitmq_would_refuse_is_refused_by_name() -> None:
         assert h.published(object) == []
 
 
+@pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ, Profile.AWS], ids=lambda each: each.name)
+async def test_a_replay_ends_while_the_clock_stands(profile):
+    async with MessageHarness(profile=profile) as h:
+        await h.mq.declare(ORDERS)
+        async with h.mq.consume("shipping.orders", Order, fail, retry=RetryPolicy.none()):
+            await h.mq.send_many("shipping.orders", [Order("o-1"), Order("o-2")])
+            await h.run_until_idle()
+        replay = h.mq.replay("shipping.orders.dlq")
+        assert (await replay.dry_run()).replayed == 2
+        assert (await replay.run(where=lambda message: b"o-2" in message.body)).replayed == 1
+        assert (await replay.run()).replayed == 1
+        assert (await h.mq.depth("shipping.orders")).ready == 2
+
+
 async def test_two_harnesses_do_not_meet() -> None:
     async with MessageHarness() as one, MessageHarness(at=datetime(2030, 1, 1, tzinfo=UTC)) as two:
         for each in (one, two):
