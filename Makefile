@@ -46,12 +46,12 @@ test-quick: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal --short -m "not services" \
 		tests/core tests/codec tests/engine tests/patterns tests/util $(ARGS)
 
-# All parts of tests/parts.py in turn, also after one has failed. `PART=crash` runs one, and `ARGS=tests/app` a folder.
+# All parts of tests/support/parts.py in turn, also after one has failed. `PART=crash` runs one, and `ARGS=tests/app` a folder.
 # The conformance suites share the processors with long tests, so they get the time limits of CI.
 FULL := ACEMQ_TIME_FACTOR=$(or $(ACEMQ_TIME_FACTOR),3) $(BIN)/python -m pytest $(PARALLEL) --timeout 600 --hypothesis-profile full
 test-full: bytecode
 ifeq ($(PART)$(filter tests%,$(ARGS)),)
-	@failed=; for part in $$($(BIN)/python -m tests.parts); do \
+	@failed=; for part in $$($(BIN)/python -m tests.support.parts); do \
 		echo "Testing the part $$part"; $(FULL) --part $$part $(ARGS); status=$$?; \
 		case $$status in 0|5) ;; 1) failed="$$failed $$part";; *) exit $$status;; esac; \
 	done; test -z "$$failed" || { echo "Tests failed in these parts:$$failed" >&2; exit 1; }
@@ -86,7 +86,7 @@ check-style: $(VENV)/dev.stamp
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/lint-imports --no-cache --no-logo
-	$(BIN)/python -m tests.time_limits
+	$(BIN)/python -m tests.support.time_limits
 
 # Without the variable, pyright asks the registry at each run whether there is a newer one.
 check-pyright: $(VENV)/dev.stamp

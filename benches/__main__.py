@@ -56,10 +56,10 @@ from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
 from benches.running import Task
 from benches.targets import Target
-from tests.pooler import pooler_of
 from tests.released import unpack
 from tests.services import CannotBeHad, Kafka, MariaDB, PostgreSQL, RabbitMQ, RedisServer
 from tests.stored import LAST_RELEASE, RELEASES
+from tests.support.pooler import pooler_of
 from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import NEWEST, Program
 

@@ -1,6 +1,6 @@
 """Puts a server at a distance: a process on the loopback that passes each chunk of bytes on a little later.
 
-The timers of asyncio are rounded up to a millisecond on Linux, so `tests.proxy` cannot make a delay this short.
+The timers of asyncio are rounded up to a millisecond on Linux, so `tests.support.proxy` cannot make a delay this short.
 """
 
 import select

@@ -35,8 +35,8 @@ from acemq import (
     TopologyError,
 )
 from acemq.transports.memory import MemoryBroker
-from tests.proxy import Proxy
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
 
 ROOT = Path(__file__).parents[1]
 SECOND = timedelta(seconds=1)

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 import acemq
 from acemq import AceMQ, ConfigurationError, DbJobStore, DbOutboxStore, EncryptedCodec, JsonCodec, Keyring
 from acemq.jobs import Jobs
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 class Forwarding:

@@ -7,20 +7,20 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.machine import KEPT
-from tests.waiting import LIMIT_SECONDS
+from tests.support.machine import KEPT
+from tests.support.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[1]
 SHOW = """
 import json, os, time
-from tests import machine
+from tests.support import machine
 
 machine.isolate()
 print(json.dumps([dict(os.environ), time.timezone]))
 """
 TESTS = """
 import pytest
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 @pytest.fixture(scope="module")
 def kafka():
@@ -65,7 +65,7 @@ def test_each_switch_that_a_test_reads_is_kept():
 def run_tests(folder, required):
     (folder / "test_servers.py").write_text(TESTS)
     variables = {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "ACEMQ_REQUIRE_SERVICES": required}
-    return python("-m", "pytest", "-q", "-p", "tests.skips", cwd=folder, **variables).splitlines()
+    return python("-m", "pytest", "-q", "-p", "tests.support.skips", cwd=folder, **variables).splitlines()
 
 
 def test_a_run_ends_with_what_an_installation_would_add(tmp_path):

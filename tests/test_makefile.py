@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 MAKEFILE = Path(__file__).parents[1] / "Makefile"
 OLD = '[ "$1" = -V ] && echo Python 3.11.2'

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from tests.parts import PARTS
-from tests.suites import ROOT
+from tests.support.parts import PARTS
+from tests.support.suites import ROOT
 
 FILES = sorted(path.relative_to(ROOT).as_posix() for path in (ROOT / "tests").rglob("test_*.py"))
 IMPORT_OF_A_TEST_FILE = re.compile(
@@ -48,7 +48,17 @@ def test_seeds(seed): ...
 def test_make_test_runs_the_cases_that_the_readme_says(tmp_path):
     (tmp_path / "test_cases.py").write_text(CASES)
     (tmp_path / "test_long.py").write_text("import pytest\npytestmark = pytest.mark.full\ndef test_long(): ...")
-    command = [sys.executable, "-m", "pytest", "-p", "tests.suites", "--short", "--collect-only", "-q", tmp_path]
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-p",
+        "tests.support.suites",
+        "--short",
+        "--collect-only",
+        "-q",
+        tmp_path,
+    ]
 
     listed = subprocess.check_output([*command, "--disable-plugin-autoload"], cwd=ROOT, text=True)
 

@@ -6,8 +6,8 @@ import time
 import pytest
 
 from acemq.core.clock import SYSTEM
-from tests.time_limits import short_limits
-from tests.virtual_time import is_virtual
+from tests.support.time_limits import short_limits
+from tests.support.virtual_time import is_virtual
 
 
 @pytest.mark.virtual_time

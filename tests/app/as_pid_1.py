@@ -3,7 +3,7 @@
 import shutil
 import subprocess
 
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 AS_PID_1 = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
 """As the first process of a container."""

@@ -18,12 +18,12 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Topology
-from tests import processes
 from tests.app.as_pid_1 import AS_PID_1, require_pid_1
 from tests.crash.recording import Recorder
-from tests.leftovers import nothing_left_behind as nothing_left_behind
 from tests.services import CannotBeHad, RabbitMQ
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support import processes
+from tests.support.leftovers import nothing_left_behind as nothing_left_behind
+from tests.support.waiting import LIMIT_SECONDS, until
 
 ONE_REQUEST_SECONDS = 0.8
 """Signals within this time count as one."""

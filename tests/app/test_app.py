@@ -17,7 +17,7 @@ import acemq
 from acemq import AceMQ, AcemqError, App, ClosedError, ConfigurationError, Message, Topology, TopologyError, testing
 from acemq.jobs import Jobs
 from tests.services import free_ports
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 TENANT = ContextVar("tenant", default="of nobody")
 

@@ -11,8 +11,8 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 import acemq
 from acemq import AceMQ, App, DbOutboxStore, Message, Topology, with_savepoints
 from acemq.app import program_of
-from tests.proxy import Proxy
-from tests.waiting import LIMIT, NEVER, QUICK, until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, NEVER, QUICK, until, until_async
 
 
 @pytest.mark.full

@@ -27,7 +27,7 @@ from acemq.jobs import Dedupe, Jobs, Until
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
 from tests.stores.places import DATABASES, engine_away, url_for
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

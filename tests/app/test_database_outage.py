@@ -10,9 +10,9 @@ from acemq import Ack, App, FatalError, RetryPolicy, Topology
 from acemq.app import outages
 from acemq.core.ack import UNCLAIMED
 from acemq.patterns.ordered import store_watch
-from tests.proxy import Proxy
 from tests.stores.places import url_for
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 NO_RETRY = RetryPolicy.none()
 

@@ -16,7 +16,7 @@ from acemq.ops.base.sources import Sources
 from acemq.ops.processes.control import read_processes
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 
 def topology_of(service):

@@ -22,7 +22,7 @@ from tests.cli.conftest import run as run
 from tests.jobs.databases import async_engine, execute
 from tests.services import CannotBeHad
 from tests.services.small_disk import small_disk
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 pytestmark = pytest.mark.full
 

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from acemq import App, Depends, Message, RetryPolicy, Topology
 from acemq.patterns.ordered import store_watch
 from tests.stores.places import url_for
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture(params=["postgresql"])

@@ -23,7 +23,7 @@ from acemq import (
 )
 from acemq.jobs import BlockingJobs, Dedupe, Jobs, Place, current_job
 from acemq.testing import JobsHarness, MessageHarness
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)

@@ -13,7 +13,7 @@ from acemq.cli.exit_codes import ExitCode
 from tests.app.conftest import Start
 from tests.app.probing import WORKER, answers, asked
 from tests.services import free_ports
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 
 @pytest.mark.full

@@ -12,7 +12,7 @@ from acemq.jobs import Jobs
 from tests.app.conftest import write
 from tests.app.probing import answers, asked
 from tests.services import free_ports
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 pytestmark = pytest.mark.full
 

@@ -7,7 +7,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 from acemq import App, ConfigurationError, DbIdempotencyStore, Routes, Topology, UnitOfWork
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def declare_everything(app, seen):

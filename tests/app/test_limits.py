@@ -19,7 +19,7 @@ from tests.app.job_ends import ends_of
 from tests.app.probing import asked
 from tests.jobs.databases import DATABASES, new_database
 from tests.services import free_ports
-from tests.waiting import until
+from tests.support.waiting import until
 
 SHOP = """
 import os, time

@@ -16,13 +16,13 @@ import pytest
 
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
-from tests import processes
 from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, ONE_REQUEST_SECONDS, Command, Start, shop, write
 from tests.app.probing import WORKER, answers, asked
 from tests.cli.terminal import CTRL_C, Pty
 from tests.services import free_ports
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support import processes
+from tests.support.waiting import LIMIT_SECONDS, until
 
 WORK = {"do": "wait", "seconds": 2}
 

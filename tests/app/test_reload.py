@@ -8,7 +8,7 @@ import pytest
 from acemq import AceMQ
 from acemq.cli.exit_codes import ExitCode
 from tests.app.conftest import Start, write
-from tests.waiting import until
+from tests.support.waiting import until
 
 PROGRAM = """
 import os

@@ -25,7 +25,7 @@ from tests.deck.shop import Visitor, by_header
 from tests.jobs.databases import execute
 from tests.stores.shop import note, running
 from tests.stores.shop import shop as shop
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 LARGE = 9
 TOO_LARGE = "its own statement may be too large"

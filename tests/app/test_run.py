@@ -15,9 +15,9 @@ from acemq._util.aio.signals import HURRIED_LIMIT
 from acemq.cli.exit_codes import ExitCode
 from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, Start, shop, write
-from tests.processes import process
 from tests.services import free_ports
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.processes import process
+from tests.support.waiting import LIMIT_SECONDS, until
 
 # Signals
 

@@ -8,7 +8,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 from acemq import AceMQ, App, Message, RetryPolicy, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 POOL, MESSAGES = 5, 300
 OTHERS = "SELECT state FROM pg_stat_activity WHERE datname = current_database() AND pid != pg_backend_pid()"

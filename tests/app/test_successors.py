@@ -17,7 +17,7 @@ from tests.app.conftest import write
 from tests.app.job_ends import ends_of
 from tests.app.probing import asked
 from tests.services import free_ports
-from tests.waiting import until
+from tests.support.waiting import until
 
 SHOP = """
 import multiprocessing, os, time

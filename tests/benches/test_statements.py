@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 import acemq
 from tests.jobs.databases import async_engine
-from tests.waiting import NEVER, until
+from tests.support.waiting import NEVER, until
 
 BY_THE_APPLICATION = ["begin", "acemq_outbox", "commit", "begin", "acemq_idempotency", "commit"]
 BY_THE_RELAY = ["acemq_outbox", "acemq_outbox"]

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.waiting import until
+from tests.support.waiting import until
 
 LINK = re.compile(r"^http://\S+$", re.MULTILINE)
 

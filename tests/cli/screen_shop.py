@@ -7,7 +7,7 @@ import os
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 from acemq import App, FatalError, Topology, UnitOfWork
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 FOLDER = os.environ["SHOP_FOLDER"]
 

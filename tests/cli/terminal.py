@@ -11,7 +11,7 @@ from types import TracebackType
 from typing import Self
 
 from tests.services import CannotBeHad, require_programs
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 100, 60

@@ -3,7 +3,7 @@
 import pytest
 
 from acemq.cli.exit_codes import ExitCode
-from tests.announcing import REASON, depths, fail
+from tests.support.announcing import REASON, depths, fail
 
 CORRECT = ("dlq", "correct", "charges.dlq", "o-1", '"order-2"', "--yes")
 
@@ -63,5 +63,5 @@ async def test_the_json_counts_the_messages_that_need_force(run, mq):
 
 async def test_explain_says_why_it_waits(run, mq):
     await fail(mq)
-    ended = await run("explain", "o-1", "--topology", "tests.announcing:TOPOLOGY")
+    ended = await run("explain", "o-1", "--topology", "tests.support.announcing:TOPOLOGY")
     assert f"it is replayed only by force, as {REASON}" in " ".join(ended.out.split())

@@ -13,7 +13,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.jobs import Jobs, Place
 from acemq.ops.jobs import bulk_jobs
 from tests.cli.terminal import CTRL_C, Pty
-from tests.waiting import until
+from tests.support.waiting import until
 
 GOLDEN = Path(__file__).parent / "golden"
 

@@ -20,8 +20,8 @@ from acemq.cli.settings import broker_url
 from tests.cli.conftest import Run
 from tests.engine.queues import put
 from tests.services import free_ports
-from tests.suites import full_cases
-from tests.waiting import until_async
+from tests.support.suites import full_cases
+from tests.support.waiting import until_async
 
 also_on_redis = pytest.mark.parametrize(
     "acemq_url", ["rabbit_url", *full_cases("redis_url", "redis_cluster_url")], indirect=True

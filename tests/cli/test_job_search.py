@@ -8,7 +8,7 @@ from acemq import Ack
 from acemq.cli.exit_codes import ExitCode
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 @pytest.mark.full

@@ -12,7 +12,7 @@ from acemq.jobs import JobContext
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
 from tests.cli.terminal import CTRL_C, Pty
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 PROGRAM = """
 import asyncio, contextlib, os

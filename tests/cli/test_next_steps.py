@@ -37,7 +37,7 @@ from acemq.jobs import Breaker, JobContext, Jobs
 from acemq.ops import attention
 from acemq.transports.memory import MemoryBroker
 from tests.jobs.databases import execute, sync_engine
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 MOMENT = timedelta(milliseconds=200)
 OFTEN = RetryPolicy.fixed(10_000, MOMENT)

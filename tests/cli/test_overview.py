@@ -20,7 +20,7 @@ from acemq.jobs import Jobs
 from tests.cli.pasting import paste, release_after
 from tests.control.ledger import Ledger
 from tests.jobs.databases import execute, sync_engine
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 GOLDEN = Path(__file__).parent / "golden"
 TOPOLOGY = Topology().queue("orders", dead_letter=True)

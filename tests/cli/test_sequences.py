@@ -8,7 +8,7 @@ from acemq import App, Credentials, DbOutboxStore, Topology
 from acemq.cli.exit_codes import ExitCode
 from acemq.ops.setup.tables import examine, parts_among
 from tests.jobs.databases import execute
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 pytestmark = pytest.mark.full
 

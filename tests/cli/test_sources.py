@@ -36,7 +36,7 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.entries import NextStep
 from tests.cli.pasting import release_after
 from tests.cli.terminal import ROOT
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 APP = ("--app", "shop:app")
 WITHOUT_APP = {

@@ -20,7 +20,7 @@ from tests.cli import screens
 from tests.cli.terminal import COLUMNS, CTRL_C, Pty
 from tests.foreign.client import Foreign
 from tests.services import RabbitMQ
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"
 

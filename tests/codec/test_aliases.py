@@ -36,7 +36,7 @@ from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.values import EncodedResult
 from acemq.testing import MessageHarness
 from tests.codec.avro_schemas import fixed, logical, record
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 HOUR = timedelta(hours=1)
 

@@ -26,7 +26,7 @@ from acemq import (
 from acemq.engine.consuming.handling import processor
 from acemq.engine.telemetry import REGISTRY_FAILED
 from tests.codec.avro_versions import NEW, OLD
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 KEYS = Keyring({"k": os.urandom(32)}, current="k")
 in_memory = pytest.mark.parametrize("url", ["memory"], indirect=True)

@@ -31,7 +31,7 @@ from acemq import (
 from acemq.codec import INLINE, STORED
 from acemq.core.transport import NotConnected
 from acemq.engine.consuming.handling import processor
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 AGAIN = RetryPolicy.fixed(3, timedelta())
 BIG = "x" * 1_048_576

@@ -29,7 +29,7 @@ from acemq import (
     Message,
     MissingExtraError,
 )
-from tests.waiting import until
+from tests.support.waiting import until
 
 K1, K2 = os.urandom(32), os.urandom(32)
 SECRET = "the plaintext of 4,200"

@@ -24,7 +24,7 @@ from acemq import (
     Topology,
     one_of,
 )
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @dataclass

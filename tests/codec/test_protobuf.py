@@ -30,7 +30,7 @@ from acemq.core import headers as h
 from acemq.core.claims.failure_notices import notice_headers
 from acemq.core.tombstones import RECORD_HEADER
 from acemq.jobs import Jobs
-from tests.waiting import until
+from tests.support.waiting import until
 
 CODEC = ProtobufCodec()
 CENTS = Field(name="cents", number=150)

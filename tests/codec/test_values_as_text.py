@@ -18,7 +18,7 @@ from acemq import App, EncodeError, MemoryJobStore, Topology
 from acemq.errors import JobRefusedError
 from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness
-from tests.waiting import until
+from tests.support.waiting import until
 
 PRICE, ID = Decimal("9.90"), uuid4()
 

@@ -10,7 +10,7 @@ from django.test.utils import setup_test_environment, teardown_test_environment
 
 from acemq import App
 from tests.combinations.ways import JOB_WAYS, WAYS, Order, declare, id_of, payload_for
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 settings.configure(
     INSTALLED_APPS=["acemq.contrib.django"],

@@ -17,7 +17,7 @@ from acemq import (
     UnitOfWork,
 )
 from tests.combinations.ways import JOB_WAYS, TABLE, WAYS, Order
-from tests.waiting import NEVER
+from tests.support.waiting import NEVER
 
 WITH_BOTH = [
     way for way in WAYS if "no" not in (TABLE[way, "once"], TABLE[way, "idempotency="]) and way not in JOB_WAYS

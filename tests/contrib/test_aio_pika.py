@@ -15,7 +15,7 @@ from acemq import Ack, ConfigurationError, Message, PublishFailedError, PublishR
 from acemq.contrib.aio_pika import connect
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ
-from tests.waiting import LIMIT, LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, until, until_async
 
 RETRY = RetryPolicy.exponential(5, first=timedelta(milliseconds=50))
 

@@ -16,7 +16,7 @@ from tests.app.conftest import Command
 from tests.deck.job_repairs import edit_requeue_and_cancel
 from tests.deck.shop import Visitor
 from tests.services import free_ports
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 ROOT = Path(__file__).parents[2]
 SNIPPETS = ROOT / "docs" / "snippets" / "deck"

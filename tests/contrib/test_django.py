@@ -17,7 +17,7 @@ from tests.app.conftest import start as start
 from tests.contrib.web_server import Uvicorn
 from tests.contrib.web_server import uvicorn as uvicorn
 from tests.services import PostgreSQL, RabbitMQ
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 ROOT = Path(__file__).parents[2]
 PROJECT = ROOT / "tests" / "released" / "django_project"

@@ -11,7 +11,7 @@ import pytest
 
 from tests.contrib.django_depot import ROOT, SERVERS, SITE
 from tests.jobs.databases import DATABASES, execute, new_database
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 

@@ -24,7 +24,7 @@ from tests.contrib.web_server import ROOT, Uvicorn
 from tests.contrib.web_server import uvicorn as uvicorn
 from tests.crash.recording import Recorder
 from tests.services import RabbitMQ
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 HEALTH = "/health/acemq"
 

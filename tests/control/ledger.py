@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from acemq import App, FatalError, PartitionFailure, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @dataclass

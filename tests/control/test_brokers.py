@@ -19,7 +19,7 @@ from acemq.jobs import Actor, Jobs
 from acemq.jobs.stores.registry import job_store_at
 from acemq.ops.processes import control
 from tests.control.ledger import PARTITION, Entry, Ledger, described_on
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 ROOT = Path(__file__).parents[2]
 QUICKLY = Backoff(first=timedelta(milliseconds=20), ceiling=timedelta(milliseconds=100))

@@ -14,7 +14,7 @@ from acemq.jobs.stores.registry import job_store_at
 from acemq.ops.processes import control
 from tests.cli.conftest import run as run
 from tests.control.ledger import PARTITION, Entry, Ledger
-from tests.waiting import until
+from tests.support.waiting import until
 
 GOLDEN = Path(__file__).parent / "golden"
 HALTED = ("ledger", str(PARTITION))

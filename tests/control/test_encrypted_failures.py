@@ -31,7 +31,7 @@ from acemq.ops.processes.control import read_processes, skip_message
 from acemq.stores.sql.held import DbHeldStore
 from tests.cli.conftest import run as run
 from tests.patterns.held_bank import HeldBank
-from tests.waiting import LIMIT, NEVER, until_async
+from tests.support.waiting import LIMIT, NEVER, until_async
 
 MARK = "Ada-" + "9876543"  # A traceback quotes the lines of this file.
 CODEC = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))

@@ -21,7 +21,7 @@ from tests.deck.confirming import confirm
 from tests.deck.shop import Visitor, by_header
 from tests.engine.telemetry.recorded import points
 from tests.patterns.held_bank import HeldBank
-from tests.waiting import NEVER, until, until_async
+from tests.support.waiting import NEVER, until, until_async
 
 APP = ("--app", "held_app:app")
 

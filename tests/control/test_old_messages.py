@@ -15,9 +15,9 @@ from acemq.jobs import Jobs
 from tests.cli.conftest import run as run
 from tests.deck.confirming import confirm
 from tests.deck.shop import Visitor, by_header
-from tests.old_messages import REASON, purge_old_claim, send_old
 from tests.patterns.held_bank import HeldBank
-from tests.waiting import until, until_async
+from tests.support.old_messages import REASON, purge_old_claim, send_old
+from tests.support.waiting import until, until_async
 
 APP = ("--app", "old_app:app")
 

@@ -17,7 +17,7 @@ from acemq.ops.processes import control
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker
 from tests.control.ledger import PARTITION, Entry, Ledger
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 AMY = {"by": Actor(by="amy", via="cli"), "wait": timedelta(milliseconds=100)}
 LONG = timedelta(seconds=20)

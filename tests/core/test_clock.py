@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from acemq.core.clock import SYSTEM, Clock, InterruptibleSleep, MovableClock, check_duration, utc_timestamp
 from acemq.errors import ConfigurationError
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 SECOND = timedelta(seconds=1)
 

@@ -9,7 +9,7 @@ import acemq
 from acemq import Idempotency, MemoryIdempotencyStore, Message, queue_and_id, queue_and_inherited_id
 from acemq.connection import runtime_of
 from acemq.transport import Delivery, Outgoing
-from tests.waiting import until
+from tests.support.waiting import until
 
 PLAIN = Delivery(
     queue="books", body=b"1", headers={}, message_id="t:0:7", content_type=None, exchange="", routing_key="books"

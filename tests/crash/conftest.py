@@ -6,7 +6,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Diagnostic, Topology
 from tests.crash.process import Workers
-from tests.leftovers import nothing_left_behind as nothing_left_behind
+from tests.support.leftovers import nothing_left_behind as nothing_left_behind
 
 
 @pytest.fixture

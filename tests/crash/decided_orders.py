@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from acemq import App, DbOutboxStore, Topology, UnitOfWork
 from tests.jobs.databases import async_engine
-from tests.snippets import SNIPPETS
+from tests.support.snippets import SNIPPETS
 
 MOMENTS = {
     "orders": ("before placed", "after placed", "before ended", "after ended"),

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, UnitOfWork
-from tests.bad_day import ledger_of
+from tests.support.bad_day import ledger_of
 
 BOOK = text("INSERT INTO booked (account, number, at) VALUES (:account, :number, :at)")
 

@@ -10,7 +10,7 @@ from examples.flights.flights import read_rows
 from examples.flights.tables import known
 from tests.crash.process import ROOT
 from tests.crash.whole_way import PARTITIONS, STEPS, TABLES, Airline, Plan
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 FLIGHTS = read_rows(ROOT / "examples/flights/data/flights-2013-01.csv")
 FLOWN = [each for each in FLIGHTS if known(each.dep_time)]

@@ -14,8 +14,8 @@ import msgspec
 
 from tests.crash.recording import Recorder
 from tests.crash.worker import Plan
-from tests.secret import assert_unprinted
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.secret import assert_unprinted
+from tests.support.waiting import LIMIT_SECONDS, until
 
 ROOT = Path(__file__).parents[2]
 STARTS_WITHIN = LIMIT_SECONDS

@@ -19,8 +19,8 @@ import acemq
 import acemq.transports.rabbitmq
 from acemq import AcemqError, ConsumerState, PartitionFailure
 from tests.crash.recording import Recorder
-from tests.proxy import Proxy
-from tests.waiting import QUICK, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import QUICK, until
 
 
 class Plan(msgspec.Struct):

@@ -19,7 +19,7 @@ from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
 from tests.services import RIPE, LocalRabbitMQ, RabbitMQ
-from tests.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
 
 log = logging.getLogger(__name__)
 

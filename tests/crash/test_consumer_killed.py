@@ -14,7 +14,7 @@ from tests.crash.conftest import remove
 from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")

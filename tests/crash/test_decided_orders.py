@@ -14,7 +14,7 @@ import acemq
 from acemq import DbOutboxStore, Topology
 from tests.crash.decided_orders import MOMENTS, Plan
 from tests.jobs.databases import async_engine, execute
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 SEVERAL_STARTS = 4 * LIMIT_SECONDS

@@ -10,9 +10,9 @@ import acemq
 from acemq import Topology
 from tests.crash.rabbit_nodes import cluster as cluster
 from tests.crash.restless import Plan
-from tests.secret import PASSWORD
 from tests.services import RIPE
-from tests.waiting import until, until_async
+from tests.support.secret import PASSWORD
+from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1500)]
 

@@ -15,8 +15,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from tests.bad_day import BadDay, ledger_of, seconds_until
 from tests.stores.places import url_for
+from tests.support.bad_day import BadDay, ledger_of, seconds_until
 
 SECONDS = float(os.environ.get("ACEMQ_HELD_SECONDS", "30"))
 

@@ -13,7 +13,7 @@ from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
 from tests.services import RabbitMQ
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture(scope="module")

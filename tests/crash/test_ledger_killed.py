@@ -10,7 +10,7 @@ from sqlalchemy import text
 from acemq import App
 from tests.crash.ledger import Entry, Plan, ledger_of
 from tests.stores.places import place_at, url_for
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 TRANSACTIONS, ACCOUNTS, WRITERS, KILLS = 20_000, 200, 4, 8
 NEXT_NUMBER = text("UPDATE accounts SET number = number + 1 WHERE id = :id RETURNING number")

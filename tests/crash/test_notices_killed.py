@@ -11,7 +11,7 @@ from acemq import DbOutboxStore
 from tests.crash.cancelled_orders import MOMENTS, REJECTED, Plan, topology
 from tests.crash.conftest import remove
 from tests.jobs.databases import async_engine, execute
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = pytest.mark.full
 FOUR_STARTS = 4 * LIMIT_SECONDS

@@ -9,7 +9,7 @@ import acemq
 from tests.crash.ledger import Entry, Plan, ledger_of
 from tests.services import RIPE
 from tests.stores.places import place_at, url_for
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 

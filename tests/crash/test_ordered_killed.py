@@ -15,7 +15,7 @@ from tests.crash.conftest import remove
 from tests.crash.process import Worker, Workers
 from tests.crash.recording import Line, Recorder
 from tests.crash.worker import Entry, Ledger, ordered
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 KEYS = ("a", "b", "c")
 

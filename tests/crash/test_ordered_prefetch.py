@@ -12,7 +12,7 @@ import acemq
 from acemq import FatalError
 from tests.patterns.bank import raise_counts
 from tests.released import THIS_VERSION
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 PROGRAM = Path(__file__).with_name("crashing_ledger.py").read_text()
 ENTRIES = [f"e{number}" for number in range(40)]

@@ -19,7 +19,7 @@ from tests.crash.database import Kept
 from tests.crash.process import Workers
 from tests.services import RIPE
 from tests.stores.places import Sql, place_at, url_for
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 EACH = pytest.mark.parametrize(
     "place",

@@ -10,8 +10,8 @@ from acemq import AceMQ, ConsumerState, Diagnostic, Message, Receipt, Topology
 from acemq.errors import DriftError, MessageTooLargeError, PublishFailedError, UnroutableError
 from tests.conftest import StartRabbitMQ
 from tests.crash.conftest import remove
-from tests.proxy import Proxy
-from tests.waiting import QUICK, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import QUICK, until
 
 
 @pytest.mark.full

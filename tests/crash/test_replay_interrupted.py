@@ -17,9 +17,9 @@ from acemq import AceMQ, Message, ReplayError, ReplayResult, ReplayStopReason, T
 from tests.conftest import StartRabbitMQ
 from tests.crash.process import ROOT
 from tests.foreign.client import Foreign
-from tests.proxy import Proxy
 from tests.services import RabbitMQ
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 COUNT = 400
 type Act = Callable[[], None]

@@ -9,7 +9,7 @@ from acemq import AceMQ, Topology
 from tests.crash.process import Workers
 from tests.crash.worker import Job
 from tests.foreign.client import Foreign
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 async def dead_letters(mq: AceMQ, queue: str, count: int) -> set[str]:

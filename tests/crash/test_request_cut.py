@@ -12,8 +12,8 @@ from acemq import AceMQ, AcemqError, ClosedError, Message
 from acemq.core.transport import Phase
 from tests.crash.process import Workers
 from tests.crash.worker import Job
-from tests.proxy import Proxy
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
 
 LOST_AFTER = timedelta(seconds=10)
 """For requests that may get no answer. It is below the default and below `LIMIT`."""

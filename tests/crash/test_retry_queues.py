@@ -13,7 +13,7 @@ from acemq import AceMQ, Message, RetryPolicy, Topology
 from tests.conftest import StartRabbitMQ
 from tests.crash.rabbit_nodes import cluster as cluster
 from tests.services import RIPE, RabbitMQ
-from tests.waiting import QUICK, until
+from tests.support.waiting import QUICK, until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(400)]
 

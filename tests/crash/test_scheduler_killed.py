@@ -15,8 +15,8 @@ from acemq.core.topology import QUORUM_SCHEDULER_TOPOLOGY, SCHEDULER_TOPOLOGY
 from tests.crash.process import Workers
 from tests.crash.worker import Job
 from tests.foreign.client import Foreign
-from tests.proxy import Proxy
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.full
 

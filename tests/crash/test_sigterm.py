@@ -9,7 +9,7 @@ from acemq import AceMQ, Message, Topology
 from tests.crash.conftest import remove
 from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
-from tests.waiting import NEVER, until, until_async
+from tests.support.waiting import NEVER, until, until_async
 
 type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")

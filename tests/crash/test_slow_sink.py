@@ -7,8 +7,8 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Message
-from tests import processes
-from tests.waiting import until
+from tests.support import processes
+from tests.support.waiting import until
 
 MEGABYTE = 1 << 20
 

@@ -13,7 +13,7 @@ from acemq import Topology
 from tests.crash.process import Worker, Workers
 from tests.crash.subscribing import BookCourier, OrderLost, OrderPlaced, Plan, routes
 from tests.services import RabbitMQ
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 class Services:

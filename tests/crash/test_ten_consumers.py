@@ -23,7 +23,7 @@ from tests.crash.process import Worker, Workers
 from tests.crash.recording import Line, Recorder
 from tests.crash.ten_consumers import LIMIT, QUEUES, TOPOLOGY, Job, Plan
 from tests.services import PostgreSQL, RabbitMQ, Server
-from tests.waiting import QUICK, until, until_async
+from tests.support.waiting import QUICK, until, until_async
 
 SECONDS = float(os.environ.get("ACEMQ_CHAOS_SECONDS", "60"))
 STOPS = int(os.environ.get("ACEMQ_CHAOS_STOPS", "10"))

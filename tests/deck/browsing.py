@@ -5,7 +5,7 @@ import shutil
 import pytest
 from playwright.async_api import async_playwright, expect
 
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 PATIENT_MS = 60_000
 

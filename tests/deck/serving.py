@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 
 import uvicorn
 
-from tests.waiting import until
+from tests.support.waiting import until
 
 FIND_PROBLEMS = """async () => [
     ...(await axe.run({resultTypes: ["violations"], rules: {"target-size": {enabled: true}}})).violations

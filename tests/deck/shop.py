@@ -23,7 +23,7 @@ from acemq import (
 from acemq.deck import Deck, Operator
 from acemq.jobs import Dedupe, JobContext, JobFilter, Jobs, Misfire, Place, Until
 from tests.control.ledger import Ledger
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 OWN_PAGE = {"Sec-Fetch-Site": "same-origin"}
 

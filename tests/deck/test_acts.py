@@ -21,7 +21,7 @@ from tests.cli.deck_link import link_of
 from tests.control.ledger import PARTITION, Ledger
 from tests.deck.confirming import confirm
 from tests.deck.shop import OWN_PAGE, Shop, Visitor, by_header
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 async def dead_count(shop):

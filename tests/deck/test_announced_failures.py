@@ -8,8 +8,8 @@ import pytest
 from acemq import connect
 from acemq.deck import Deck
 from acemq.ops.base.sources import Sources
-from tests.announcing import REASON, depths, fail
 from tests.deck.shop import Visitor, by_header
+from tests.support.announcing import REASON, depths, fail
 
 BOX = "I have checked that this work is still wanted"
 

@@ -16,7 +16,7 @@ from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
-from tests.waiting import until
+from tests.support.waiting import until
 
 SHOW_IN_PLACE = """async ([address, script]) => {
     const page = new DOMParser().parseFromString(await (await fetch(address)).text(), "text/html");

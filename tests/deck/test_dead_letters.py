@@ -10,7 +10,7 @@ from acemq.deck.views import dead
 from acemq.ops.messages import dead_letters, looks
 from tests.deck.shop import Visitor, by_header
 from tests.ops.looking import holding
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 class NoSuchStreet(FatalError):

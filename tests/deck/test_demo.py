@@ -7,7 +7,7 @@ import pytest
 from acemq.deck import Deck
 from acemq.deck.demo import Airline
 from tests.deck.shop import Visitor, by_header
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures("one_process")]
 

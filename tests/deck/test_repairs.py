@@ -10,7 +10,7 @@ from acemq import App, MemoryJobStore, RetryPolicy, Topology
 from acemq.deck import Deck
 from acemq.jobs import Jobs, Place
 from tests.deck.shop import Visitor, by_header
-from tests.waiting import until
+from tests.support.waiting import until
 
 MARKUP = """</textarea><b id="x">'&"""
 

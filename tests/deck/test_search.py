@@ -13,7 +13,7 @@ from acemq.ops.messages import replays
 from acemq.patterns.replay import run
 from tests.deck.shop import Page, Visitor, by_header
 from tests.patterns.replay.failed_orders import fail_orders
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 DEAD = "orders.dlq"
 

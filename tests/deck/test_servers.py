@@ -15,13 +15,13 @@ from acemq.ops.processes import control
 from tests.deck.confirming import confirm
 from tests.deck.job_repairs import edit_requeue_and_cancel
 from tests.deck.shop import Visitor, by_header
+from tests.support.waiting import NEVER, until, until_async
 from tests.transports.aws.conftest import closed_endpoint as closed_endpoint
 from tests.transports.aws.conftest import one_authority as one_authority
 from tests.transports.aws.conftest import only_loopback as only_loopback
 from tests.transports.aws.conftest import short_pauses as short_pauses
 from tests.transports.aws.conftest import stub as stub
 from tests.transports.kafka.conftest import other as other
-from tests.waiting import NEVER, until, until_async
 
 BROKERS = ("rabbit", "kafka", "redis", "sqs", "postgres")
 

@@ -8,7 +8,7 @@ from acemq.jobs import Jobs
 from tests.deck.shop import Visitor, by_header
 from tests.patterns.streams.apps import app_with
 from tests.patterns.streams.readers import Seen, named
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.usefixtures("one_process")

@@ -11,7 +11,7 @@ from acemq import App, FatalError, JsonCodec, MemoryJobStore, MsgpackCodec, Topo
 from acemq.deck import Deck
 from acemq.jobs import JobContext, Jobs, Place
 from tests.deck.shop import Visitor, by_header
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 TYPED = '{"amount": 12345678901234567.89, "fees": [10.50], "rate": 0.10000000000000001, "more": 2.50, "id": "1.10"}'
 ARRIVED = ("12345678901234567.89", "10.50", 0.1, 2.5, "1.10")

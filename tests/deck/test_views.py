@@ -13,8 +13,8 @@ from acemq.deck import Deck, readings
 from acemq.jobs import Breaker, Jobs, Rate
 from acemq.ops.messages import dead_letters
 from tests.deck.shop import Shop, Visitor, by_header
-from tests.proxy import Proxy
-from tests.waiting import LIMIT_SECONDS, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT_SECONDS, until_async
 
 ODD = '/../%2F?a#"><script>\u202e\x1b[2J' + "W" * 20_000
 REFRESH = {"Acemq-Refresh": "1"}

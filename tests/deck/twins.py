@@ -3,7 +3,7 @@
 import asyncio
 
 from acemq.ops.messages import dead_letters
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 DEAD = "orders.dlq"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.cli.terminal import wait_for
 from tests.services import require_programs
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 BLOCK = re.compile(r"(?:<!-- from: \S+/([\w.]+)\S* -->\n\n)?```(\w+)\n(.*?)```", re.DOTALL)
 READY = {"acemq run": "has started", "uvicorn": "Uvicorn running"}

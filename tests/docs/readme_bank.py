@@ -4,7 +4,7 @@ import sqlite3
 from contextlib import closing
 
 import acemq
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def create_tables(bank, models):

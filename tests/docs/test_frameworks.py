@@ -15,8 +15,8 @@ from httpx import ASGITransport, AsyncClient
 
 from acemq.jobs import Jobs
 from acemq.testing import JobsHarness, MessageHarness
-from tests.snippets import SNIPPETS
-from tests.waiting import until
+from tests.support.snippets import SNIPPETS
+from tests.support.waiting import until
 
 
 def client(web):

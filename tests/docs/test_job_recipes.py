@@ -14,7 +14,7 @@ from acemq import MovableClock
 from acemq.jobs import JobContext, Jobs
 from tests.docs.job_recipes import HOUR, RECIPES, ROOT, lose_a_job
 from tests.jobs.databases import async_engine, execute, job_store
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 @pytest.mark.full

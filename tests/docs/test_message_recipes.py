@@ -9,7 +9,7 @@ from acemq import FatalError, JsonCodec, Topology
 from acemq.connection import runtime_of
 from acemq.testing import MessageHarness
 from tests.jobs.databases import execute, new_database
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 @pytest.fixture

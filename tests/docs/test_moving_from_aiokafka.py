@@ -2,7 +2,7 @@
 
 from sqlalchemy import select
 
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 async def test_the_service_runs_unchanged_on_sqlite(snippet, monkeypatch, tmp_path):

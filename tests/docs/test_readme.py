@@ -16,7 +16,7 @@ from tests.docs.markdown import FENCE, LINK, README, blocks
 from tests.docs.reader import Reader
 from tests.docs.readme_bank import booked, create_tables, run_the_bank
 from tests.soak.results import STORED
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def test_the_first_program_runs_as_it_is_pasted(tmp_path):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.snippets import SNIPPETS
+from tests.support.snippets import SNIPPETS
 
 ROOT = Path(__file__).parents[2]
 

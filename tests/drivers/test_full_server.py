@@ -8,8 +8,8 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from acemq.jobs import Jobs
 from tests.services.databases import with_login
+from tests.support.waiting import until, until_async
 from tests.transports.sql.parts import parts_of
-from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 

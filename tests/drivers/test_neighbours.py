@@ -22,7 +22,7 @@ from acemq.jobs import JobContext
 from tests.drivers.watched import ADVISORY_LOCKS, become_worker, on, proxied, rounds, run
 from tests.drivers.watched import short_ticks as short_ticks
 from tests.drivers.watched import url as url
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 pytestmark = pytest.mark.real_time
 

@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq._drivers.sql.notifications import PostgresListener
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 

@@ -20,7 +20,7 @@ from acemq.transports.memory import MemoryBroker
 from acemq.transports.sql.notifications import channel_of
 from tests.drivers.open_writers import open_writers
 from tests.stores.relaying import drained, record
-from tests.waiting import NEVER, until, until_async
+from tests.support.waiting import NEVER, until, until_async
 
 ASYNC_DRIVERS = pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
 END_OF_TRANSACTION = text("NOTIFY marks, 'end of transaction'")

@@ -17,7 +17,7 @@ from acemq.jobs.values import JobFetchRequest
 from acemq.transports.sql import cleanup
 from tests.docs.markdown import ROOT
 from tests.services.databases import LocalPostgreSQL
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.services]
 WRITE = "SELECT txid_current()"

@@ -9,9 +9,9 @@ from sqlalchemy.engine import make_url
 import acemq
 from acemq._drivers.sql import pool_gate
 from acemq._drivers.sql.pool_gate import PoolGate
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
+from tests.support.waiting import until_async
 from tests.transports.sql.parts import parts_of
-from tests.waiting import until_async
 
 
 class Pool:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 
 @pytest.mark.parametrize("with_stream", [False, pytest.param(True, marks=pytest.mark.full)])

@@ -20,8 +20,8 @@ from tests.drivers.watched import DRIVERS, become_worker, is_lost, on, pooler_be
 from tests.drivers.watched import second_port as second_port
 from tests.drivers.watched import short_ticks as short_ticks
 from tests.drivers.watched import url as url
-from tests.proxy import Proxy
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT_SECONDS, until
 
 pytestmark = [
     pytest.mark.full,

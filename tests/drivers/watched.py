@@ -11,9 +11,9 @@ from acemq import DbIdempotencyStore
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.watch import inspector, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
-from tests.pooler import pooler_of
-from tests.proxy import Proxy
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.pooler import pooler_of
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT_SECONDS, until
 
 DRIVERS = ["asyncpg", "psycopg_async", "psycopg", "asyncmy", "pymysql"]
 ADVISORY_LOCKS = """SELECT count(*) FROM pg_locks JOIN pg_database ON oid = database

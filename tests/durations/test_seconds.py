@@ -24,7 +24,7 @@ from acemq.jobs import Breaker, Dedupe, Failure, JobIdempotency, JobLimits, Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.testing.conformance import Timing
 from acemq.transports.memory import MemoryBroker, delay
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECOND = timedelta(seconds=1)
 STORE = MemoryIdempotencyStore()

@@ -4,7 +4,7 @@ from acemq import AceMQ
 from acemq.core.headers import HeaderValue
 from acemq.core.transport import Outgoing, Published
 from acemq.engine.connection import runtime_of
-from tests.waiting import LIMIT, until_async
+from tests.support.waiting import LIMIT, until_async
 
 
 async def put(mq: AceMQ, queue: str, headers: dict[str, HeaderValue], body: bytes = b"1") -> None:

@@ -27,7 +27,7 @@ from acemq import (
 )
 from acemq.jobs import JobContext, Jobs
 from acemq.testing import MessageHarness, override_dependencies
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 if TYPE_CHECKING:
     from decimal import Decimal

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.secret import assert_unprinted
+from tests.support.secret import assert_unprinted
 
 ROOT = Path(__file__).parents[2]
 DATA = ROOT / "examples" / "flights" / "data"

@@ -27,7 +27,7 @@ from tests.examples.flights_demo import (
     expect,
     run,
 )
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 pytestmark = pytest.mark.timeout(600)
 

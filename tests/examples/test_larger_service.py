@@ -14,7 +14,7 @@ import pytest
 from tests.app.conftest import Command
 from tests.jobs.databases import execute
 from tests.services import free_ports
-from tests.waiting import until
+from tests.support.waiting import until
 
 ROOT = Path(__file__).parents[2]
 pytestmark = pytest.mark.full

@@ -12,7 +12,7 @@ from tests.examples.payments_service import ROOT
 from tests.examples.payments_service import start as start
 from tests.services import free_ports
 from tests.stores.places import place_at, url_for
-from tests.waiting import LIMIT_SECONDS, until_async
+from tests.support.waiting import LIMIT_SECONDS, until_async
 
 EXAMPLE = ROOT / "examples" / "payments"
 ONLY_WEB = """

@@ -23,7 +23,7 @@ import acemq
 from tests.app.conftest import Command
 from tests.app.conftest import rabbit_host as rabbit_host
 from tests.services import free_ports
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 ROOT = Path(__file__).parents[2]
 SERVICE = ROOT / "examples" / "service"

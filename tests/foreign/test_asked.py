@@ -7,7 +7,7 @@ import pytest
 
 from acemq import AceMQ, Message, ResponderError, Topology
 from tests.foreign.client import Foreign, Letter, Refused
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def asked(mq: AceMQ, foreign: Foreign, queue: str, payload: object = 1) -> tuple[asyncio.Task[Any], Letter]:

@@ -12,7 +12,7 @@ import pytest
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, Route, RoutingSlip
 from acemq.core.headers import HeaderValue
 from tests.foreign.client import Field, Foreign, Wire
-from tests.waiting import until
+from tests.support.waiting import until
 
 LONG_AGO = 1_700_000_000_123
 

@@ -11,7 +11,7 @@ import pytest
 
 from acemq import AceMQ, Message, RetryPolicy, Topology
 from tests.foreign.client import Foreign, Refused
-from tests.waiting import until
+from tests.support.waiting import until
 
 POLICY = RetryPolicy.delays(*(timedelta(seconds=seconds) for seconds in (40, 90, 3_600, 5_400)))
 RUNGS = {"40s": 40_000, "90s": 90_000, "1h": 3_600_000, "90m": 5_400_000}

@@ -16,7 +16,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, RoutingSlip, SlipForm, Topology
 from tests.foreign.client import Field, Foreign, Wire
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 ORIGIN = f"shop@{socket.gethostname()}"
 RUN_ID = re.compile(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")

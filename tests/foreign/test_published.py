@@ -12,7 +12,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Envelope, HeaderValue, Message, MsgpackCodec, RetryPolicy, TextCodec, Topology
 from tests.foreign.client import Field, Foreign, Wire, fields, items
-from tests.waiting import until
+from tests.support.waiting import until
 
 HOST = socket.gethostname()
 UUID4 = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}")

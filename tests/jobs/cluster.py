@@ -18,8 +18,8 @@ from acemq.jobs.values import FencedId, Heartbeat
 from tests.crash.process import Workers
 from tests.jobs.databases import changed, job_store, sync_engine
 from tests.jobs.program import Plan, Tasks
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 SERVERS = ("postgresql", "mariadb")
 BUG = "a bug in acemq"

@@ -21,7 +21,7 @@ from acemq.jobs import JobContext, JobIdempotency, Jobs
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
 from tests.jobs.databases import async_engine, job_store
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECONDS = {"heartbeat": 0.3, "fetch_lease": 60, "recovery_interval": 0.3, "poll": 0.2, "drain": 30, "stop_grace": 20}
 """Options of a worker that looks often, and whose leases outlast a busy machine."""

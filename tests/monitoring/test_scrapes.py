@@ -16,7 +16,7 @@ from tests.monitoring.shop import ODD_TYPE
 from tests.services import Prometheus, free_ports, promtool
 from tests.services.prometheus import RULES
 from tests.services.server import LOOPBACK
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 pytestmark = [pytest.mark.usefixtures("needs_prometheus"), pytest.mark.full]
 

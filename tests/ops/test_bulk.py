@@ -20,7 +20,7 @@ from acemq.ops.messages import bulk_messages, filters, replays
 from acemq.ops.messages.bulk_messages import MessageSelection
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.simulation import Link
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
 
 AMY = Actor(by="amy")
 MAILS = JobSelection(match=JobFilter(task="mail"))

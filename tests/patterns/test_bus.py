@@ -37,8 +37,8 @@ from acemq import (
 )
 from acemq.patterns.bus import other_builds
 from tests.engine.also_on_redis import url as url
-from tests.proxy import Proxy
-from tests.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
 
 TWICE = RetryPolicy.fixed(2, timedelta())
 

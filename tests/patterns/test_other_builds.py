@@ -13,10 +13,10 @@ from acemq.core.transport import ApplyMode
 from acemq.engine.connection import runtime_of
 from acemq.patterns.bus import other_builds
 from acemq.testing import MessageHarness
+from tests.support.waiting import until
 from tests.transports.shipping import bound, build, on_all, until_parked
 from tests.transports.shipping import orders as orders
 from tests.transports.shipping import url as url
-from tests.waiting import until
 
 on_rabbitmq = pytest.mark.parametrize("url", [pytest.param("rabbitmq", marks=pytest.mark.full)], indirect=True)
 

@@ -16,7 +16,7 @@ from opentelemetry.trace import StatusCode
 
 import acemq
 from acemq import Ack, ConfigurationError, Diagnostic, MovableClock, Saga, SagaResult
-from tests.waiting import until
+from tests.support.waiting import until
 
 NOW = timedelta()
 

@@ -15,7 +15,7 @@ from sqlalchemy.exc import DBAPIError
 from urllib3.exceptions import ResponseError
 
 from acemq import FatalError, Saga
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 
 class PaymentError(Exception):

@@ -31,7 +31,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError, ClosedError, DriftError, FatalError
 from acemq.polling import PollingTransport
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 CAN = Capabilities(transport="shelf", durable=False, unroutable="told", topic_patterns="none", depth="exact")
 NOW = timedelta()

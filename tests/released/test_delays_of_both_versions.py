@@ -8,7 +8,7 @@ import acemq
 from acemq import App, Topology
 from tests.app.conftest import rabbit_host as rabbit_host
 from tests.released.outbox_process import program
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 DELAYING = Path(__file__).with_name("delaying.py").read_text()
 

@@ -13,7 +13,7 @@ import pytest
 from tests.jobs.databases import DATABASES, new_database
 from tests.released import THIS_VERSION, deploying
 from tests.released.limits import WITHIN
-from tests.waiting import until
+from tests.support.waiting import until
 
 SOURCE = Path(deploying.__file__).read_text()
 

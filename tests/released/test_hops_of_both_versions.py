@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.stores.shop import shop as shop
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 RELAY = """
 import asyncio, sys, acemq

@@ -10,7 +10,7 @@ import pytest
 import acemq
 from acemq.transports.rabbitmq.exclusive import MarkerWatch
 from tests.released import THIS_VERSION
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.full
 

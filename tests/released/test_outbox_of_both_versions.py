@@ -11,7 +11,7 @@ from acemq import Envelope, OutboxRecord
 from tests.released import THIS_VERSION
 from tests.released.outbox_process import CLAIMING, RELAYING, program
 from tests.stores.places import place_at, url_for
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 WAITING = {
     "postgresql": "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory' AND datname = current_database()",

@@ -10,10 +10,10 @@ import pytest
 import acemq
 from tests.released import THIS_VERSION
 from tests.released.outbox_process import program
+from tests.support.waiting import until_async
 from tests.transports.shipping import acemq_command
 from tests.transports.shipping import orders as orders
 from tests.transports.shipping import url as url
-from tests.waiting import until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(300)]
 

@@ -13,7 +13,7 @@ import pytest
 import acemq
 from tests.released import THIS_VERSION
 from tests.stores.places import place_at, url_for
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 PROGRAM = Path(__file__).with_name("purging.py").read_text()
 AGE = timedelta(days=3)

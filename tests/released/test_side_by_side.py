@@ -10,7 +10,7 @@ import pytest
 
 from tests.released import THIS_VERSION
 from tests.released.program import MESSAGES
-from tests.waiting import until
+from tests.support.waiting import until
 
 PROGRAM = Path(__file__).with_name("program.py")
 BROKERS = ("sqlite", "postgresql", "mariadb", "redis", "rabbitmq")

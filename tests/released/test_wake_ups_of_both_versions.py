@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from acemq import DbOutboxStore
 from tests.drivers.open_writers import open_writers
 from tests.released import THIS_VERSION
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 

@@ -16,8 +16,8 @@ from typing import NamedTuple
 import trustme
 from cryptography.hazmat.primitives import serialization
 
-from tests.secret import PASSWORD
 from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, require_programs
+from tests.support.secret import PASSWORD
 from tests.versions.install import programs_folder
 
 RELEASES = {"4.4": "4.4.0", "3.9": "3.9.1"}

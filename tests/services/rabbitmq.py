@@ -14,9 +14,9 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any, cast
 
-from tests.secret import PASSWORD
 from tests.services.docker import DockerServer
 from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports, nearest
+from tests.support.secret import PASSWORD
 
 Setting = bool | int | str | timedelta
 

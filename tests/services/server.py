@@ -19,9 +19,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self, TypedDict
 
-from tests import processes
-from tests.lacking import CannotBeHad
 from tests.services.cleanup import cleanup_process
+from tests.support import processes
+from tests.support.lacking import CannotBeHad
 
 LOOPBACK = "127.0.0.1"
 

@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.lacking import CannotBeHad
 from tests.services.databases import DockerMariaDB, DockerPostgreSQL
 from tests.services.rabbitmq import DockerRabbitMQ
-from tests.waiting import LIMIT_SECONDS
+from tests.support.lacking import CannotBeHad
+from tests.support.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[2]
 START_EACH = """

@@ -5,8 +5,8 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from tests.proxy import WAYS, Proxy, Way
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.proxy import WAYS, Proxy, Way
+from tests.support.waiting import LIMIT_SECONDS, until
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 

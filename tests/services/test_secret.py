@@ -1,4 +1,4 @@
-"""The watch over passwords (tests/secret.py) sees one wherever it is printed."""
+"""The watch over passwords (tests/support/secret.py) sees one wherever it is printed."""
 
 import os
 import subprocess
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from acemq.errors import ConfigurationError, PublishRefusedError
-from tests.secret import PASSWORD
+from tests.support.secret import PASSWORD
 
 ROOT = Path(__file__).parents[2]
 PRINTING = {

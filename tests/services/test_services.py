@@ -12,11 +12,11 @@ import pika.exceptions
 import psutil
 import pytest
 
-from tests import processes
 from tests.conftest import StartRabbitMQ
 from tests.services import CannotBeHad, Database, LocalServer, MariaDB, PostgreSQL, RabbitMQ, free_ports, nearest
 from tests.services.sleeper import Sleeper
-from tests.waiting import LIMIT
+from tests.support import processes
+from tests.support.waiting import LIMIT
 
 
 def gone(pid: int) -> bool:

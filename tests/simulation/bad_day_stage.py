@@ -8,7 +8,6 @@ from random import Random
 
 from acemq import IdempotencyClaim, PartitionCountError
 from acemq.transports.memory.faults import VERBS
-from tests.bad_day import BadDay, ledger_of
 from tests.simulation.history import History
 from tests.simulation.memory.connection import connect
 from tests.simulation.memory.isolation import isolated
@@ -16,6 +15,7 @@ from tests.simulation.memory.loops import Loop, Scheduler
 from tests.simulation.memory.processes import BareProcess
 from tests.simulation.memory.world import Outage, World
 from tests.simulation.scenario import Scenario
+from tests.support.bad_day import BadDay, ledger_of
 
 
 class Books:

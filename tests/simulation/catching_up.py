@@ -6,10 +6,10 @@ import time
 from random import Random
 
 from acemq import Ack, ConsumeInterceptor
-from tests.bad_day import ledger_of
 from tests.simulation.held_keys import HeldStage, simulate
 from tests.simulation.memory.connection import connect
 from tests.simulation.memory.world import BROKERS
+from tests.support.bad_day import ledger_of
 
 KEYS = "abcdefghijkl"
 WORK_SECONDS = 30

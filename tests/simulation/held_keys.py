@@ -14,7 +14,6 @@ from random import Random
 from sqlalchemy import text
 
 from acemq import AcemqError, Ack, App, FatalError, UnitOfWork
-from tests.bad_day import ledger_of
 from tests.simulation.history import History
 from tests.simulation.memory.connection import connect, start_app
 from tests.simulation.memory.isolation import isolated
@@ -22,6 +21,7 @@ from tests.simulation.memory.loops import Loop, Scheduler
 from tests.simulation.memory.processes import BareProcess
 from tests.simulation.memory.world import BROKERS, World
 from tests.simulation.scenario import Queue, Scenario
+from tests.support.bad_day import ledger_of
 
 BOOK = text("INSERT INTO effects (run) VALUES (:run)")
 EVENTS = ("kill", "kill", "stop", "freeze", "freeze", "disconnect", "lost commit", "outage", "resume", "skip")

@@ -1,10 +1,10 @@
-"""The events of `tests/bad_day.py` keep their bounds in virtual time."""
+"""The events of `tests/support/bad_day.py` keep their bounds in virtual time."""
 
 import pytest
 
 from acemq import MemoryOutboxStore
-from tests.bad_day import BadDay
 from tests.simulation.bad_day_stage import Stage, broken_bounds
+from tests.support.bad_day import BadDay
 
 
 class OutboxStage(Stage):

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.bad_day import BadDay, ledger_of
 from tests.simulation.held_keys import DrawnHeldKeys, DrawnRun, HeldStage, simulate
 from tests.simulation.memory.connection import connect
 from tests.simulation.quotes import text_of
+from tests.support.bad_day import BadDay, ledger_of
 
 
 @pytest.mark.parametrize("seed", [3, *(pytest.param(seed, marks=pytest.mark.full) for seed in range(4, 14))])

@@ -1,4 +1,4 @@
-"""The deploy of `tests/rollback.py` keeps its bounds in virtual time."""
+"""The deploy of `tests/support/rollback.py` keeps its bounds in virtual time."""
 
 import itertools
 import time
@@ -9,9 +9,7 @@ import pytest
 from acemq import MemoryJobStore
 from acemq.jobs import Jobs
 from acemq.ops.attention.left_jobs import left_findings
-from tests.builds import Build
 from tests.jobs.simulation import Link
-from tests.rollback import play_rollback
 from tests.simulation.history import History
 from tests.simulation.jobs.runner import repeatable_ids
 from tests.simulation.memory.connection import connect
@@ -20,6 +18,8 @@ from tests.simulation.memory.loops import Loop, Scheduler
 from tests.simulation.memory.processes import BareProcess
 from tests.simulation.memory.world import World
 from tests.simulation.scenario import Scenario
+from tests.support.builds import Build
+from tests.support.rollback import play_rollback
 
 
 class SharedStore(Link):

@@ -1,4 +1,4 @@
-"""The rules of the database watch keep the bounds of `tests/bad_day.py` in virtual time.
+"""The rules of the database watch keep the bounds of `tests/support/bad_day.py` in virtual time.
 
 The `Inspector`, the ordered queue and its broker are real. Servers, sockets, `once` and the job are models.
 """
@@ -16,9 +16,9 @@ from acemq._drivers.sql.watch.connections import QuietPeriod
 from acemq._drivers.sql.watch.inspector import Inspector
 from acemq._drivers.sql.watch.probe import Survey
 from acemq._drivers.sql.watch.statements import HEARTBEAT_SECONDS
-from tests.bad_day import BadDay, ledger_of
 from tests.simulation.bad_day_stage import Stage, broken_bounds
 from tests.simulation.memory.connection import connect
+from tests.support.bad_day import BadDay, ledger_of
 
 BROKER_HEARTBEAT_SECONDS = 38
 

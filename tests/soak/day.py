@@ -11,15 +11,15 @@ from random import Random
 
 import acemq
 from benches.running import cpu_count, current_commit
-from tests.bad_day import CALM_SECONDS, EVEN_SECONDS, BadDay
-from tests.builds import payload_field_and_class, pipeline_step_and_type
-from tests.rollback import BESIDE_OLD, play_rollback
-from tests.rollback import NAME as ROLLBACK
 from tests.services import KafkaCluster, RedisServer
 from tests.soak.day_results import DayResult
 from tests.soak.plan import GATEWAY_AWAY
 from tests.soak.servers import restart, title_of
 from tests.soak.stage import DeployStage, Stage
+from tests.support.bad_day import CALM_SECONDS, EVEN_SECONDS, BadDay
+from tests.support.builds import payload_field_and_class, pipeline_step_and_type
+from tests.support.rollback import BESIDE_OLD, play_rollback
+from tests.support.rollback import NAME as ROLLBACK
 
 EVENTS = {
     "short-outage": lambda day: day.gateway_away(3),

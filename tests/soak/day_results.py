@@ -3,8 +3,8 @@
 import msgspec
 
 from benches.page import table
-from tests.bad_day import Figure
 from tests.soak.results import STORED, file_stem
+from tests.support.bad_day import Figure
 
 STORED_DAYS = STORED / "bad-day"
 

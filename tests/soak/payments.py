@@ -18,10 +18,10 @@ from sqlalchemy.orm import Mapped, mapped_column, object_session
 from acemq import PartitionCountError, RetryPolicy
 from acemq.jobs import JobContext
 from examples.payments.app import Base, Booking, Payment, Transaction, app, engine, jobs, ledger, pay, sessions, web
-from tests.builds import Build
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
 from tests.soak.plan import GATEWAY_AWAY, Plan, freeze_file, outage_file
+from tests.support.builds import Build
 
 plan = msgspec.json.decode(sys.argv[1], type=Plan)
 history = Recorder(plan.record)

@@ -8,7 +8,7 @@ GATEWAY_AWAY = "the gateway is away"
 
 
 class BuildPlan(msgspec.Struct, frozen=True):
-    """A build of `tests/builds.py`, which a process also runs during a deploy."""
+    """A build of `tests/support/builds.py`, which a process also runs during a deploy."""
 
     deploy: str
     job_store: str

@@ -10,10 +10,8 @@ from contextlib import AsyncExitStack
 from datetime import UTC, datetime
 
 from benches.running import cpu_count, current_commit
-from tests import processes
 from tests.crash.process import Worker
 from tests.crash.recording import Recorder
-from tests.proxy import WAYS
 from tests.services import RIPE
 from tests.soak.backup import begin_backup
 from tests.soak.checker import FLOWS, MESSAGE_FLOWS, SERVERS, Checker
@@ -21,6 +19,8 @@ from tests.soak.kills import SURVIVOR, draw_kills
 from tests.soak.program import SHARES, WORKERS, Plan, hold_file
 from tests.soak.results import Growth, Result
 from tests.soak.servers import restart, title_of
+from tests.support import processes
+from tests.support.proxy import WAYS
 
 LOOK_SECONDS = 0.5
 PROGRESS_SECONDS = 60

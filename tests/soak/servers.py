@@ -8,11 +8,11 @@ from dataclasses import dataclass
 
 import acemq
 from acemq import DbJobStore, DbOutboxStore
-from tests.proxy import Proxy
 from tests.services import Kafka, KafkaCluster, MariaDB, PostgreSQL, RabbitMQ, RabbitMQCluster, RedisServer, Server
 from tests.services.rabbitmq import BIN_VARIABLE
 from tests.services.server import LOOPBACK
 from tests.soak.program import LEASE, WORKERS
+from tests.support.proxy import Proxy
 from tests.versions.install import install_program
 from tests.versions.sets import NEWEST
 

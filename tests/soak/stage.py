@@ -1,4 +1,4 @@
-"""The stages of `tests/bad_day.py` and `tests/rollback.py`, with real servers and processes of `payments`."""
+"""The stages of `bad_day.py` and `rollback.py` in `tests/support`, with real servers and processes of `payments`."""
 
 import asyncio
 import itertools
@@ -14,14 +14,14 @@ from sqlalchemy import NullPool, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq.jobs import Jobs
-from tests.bad_day import LOOK_SECONDS, PARTITIONS, seconds_until
 from tests.crash.process import Worker
 from tests.crash.recording import Recorder
-from tests.proxy import Proxy
 from tests.services import free_ports
 from tests.services.server import LOOPBACK
 from tests.soak.plan import BuildPlan, Plan, freeze_file, outage_file
-from tests.waiting import LIMIT_SECONDS
+from tests.support.bad_day import LOOK_SECONDS, PARTITIONS, seconds_until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT_SECONDS
 
 FAILOVER_SECONDS = 5
 REQUEST_SECONDS = 3

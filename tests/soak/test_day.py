@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.bad_day import Figure
 from tests.soak.day_results import DayResult, stored_days_table
 from tests.soak.results import origin_of
+from tests.support.bad_day import Figure
 
 
 def day_on(broker, *figures, **more):

@@ -9,7 +9,7 @@ from tests.stored.opening import take_all, written_since
 from tests.stored.programs import claims, once
 from tests.stored.programs.claims import Change
 from tests.stored.programs.messages import SECOND, encrypted
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from tests.contrib.django_depot import manage, shell
 from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
 from tests.stored.opening import create_tables, load
 from tests.stored.programs.jobs import shop_at
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 pytestmark = pytest.mark.full
 

@@ -11,7 +11,7 @@ from tests.stored.opening import create_tables, written_since
 from tests.stored.programs.branches import workflows_of
 from tests.stored.programs.jobs import RATE, shop_at
 from tests.stored.programs.once import bookings_on
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from tests.stored import DATA, since
 from tests.stored.opening import take_all, written_since
 from tests.stored.programs import emptied
 from tests.stored.programs.messages import LARGE, claim_check, encrypted, ledger_on, pipeline_on
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @written_since("first")

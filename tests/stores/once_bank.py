@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from acemq import App, RetryPolicy, Topology
 from acemq.engine.consuming import adapt_handler
 from acemq.testing import message
-from tests.waiting import until
+from tests.support.waiting import until
 
 on_sqlite = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 DEBIT = insert(table("debit", column("n"))).values(n=1)

@@ -8,8 +8,8 @@ import pytest
 from acemq import AceMQ, Envelope, MemoryOutboxStore, OutboxRecord, Topology
 from acemq.engine.connection import runtime_of
 from tests.stores.places import Sql
+from tests.support.waiting import until_async
 from tests.transports.sql.bulk_rows import numbers
-from tests.waiting import until_async
 
 SERVERS = pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
 EACH = pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)

@@ -10,7 +10,7 @@ import pytest
 
 from acemq import DbIdempotencyStore, Idempotency, RedisIdempotencyStore, Topology
 from tests.stores.places import url_for
-from tests.waiting import until
+from tests.support.waiting import until
 
 LEASE = timedelta(seconds=4)
 

@@ -31,9 +31,9 @@ from acemq.core.envelope import to_millis
 from acemq.core.transport import Delivery
 from acemq.engine.connection import runtime_of
 from acemq.stores.sql.claims import store
-from tests.pooler import pooler_of
 from tests.stores.places import DATABASES, place_at, url_for
-from tests.waiting import until, until_async
+from tests.support.pooler import pooler_of
+from tests.support.waiting import until, until_async
 
 DAY = timedelta(days=1)
 BUSY = 12

@@ -26,7 +26,7 @@ from acemq.stores.sql.claims import store as idempotency
 from tests.services import MariaDB
 from tests.stores.inboxes import with_legacy
 from tests.stores.places import DATABASES, Place, Sql, movable_place
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 LEASE = timedelta(seconds=30)
 KEPT = timedelta(hours=1)

@@ -29,7 +29,7 @@ from acemq.app.asyncapi import describe
 from tests.jobs.databases import execute, sync_engine
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECRET = EncryptedCodec(JsonCodec(), Keyring({"k": b"k" * 32}, current="k"))
 

@@ -9,7 +9,7 @@ from acemq.errors import ReplayError
 from acemq.ops.corrections import correct_dead_letter
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.old_messages import REASON, of_six_weeks, purge_old_claim
+from tests.support.old_messages import REASON, of_six_weeks, purge_old_claim
 
 
 @pytest.fixture

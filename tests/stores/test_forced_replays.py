@@ -8,9 +8,9 @@ from acemq import Ack, PartitionFailure, Routes, Topology, blocking
 from acemq.core.claims.replay_marks import doubt_of
 from acemq.errors import ReplayError
 from acemq.ops.corrections import correct_dead_letter
-from tests.announcing import fail
 from tests.stores.shop import note, running
 from tests.stores.shop import shop as shop
+from tests.support.announcing import fail
 
 OUTCOMES = {"declined": Ack.reject("no credit"), "away": Ack.retry("away"), "doubtful": Ack.park("ask a person")}
 

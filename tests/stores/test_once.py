@@ -34,7 +34,7 @@ from acemq.stores.sql import with_savepoints
 from acemq.testing import MessageHarness
 from tests.services.databases import MariaDB
 from tests.stores.places import Sql
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 AT_ONCE = RetryPolicy.fixed(3, timedelta())
 type Work = Callable[[Message[int], UnitOfWork], Any]

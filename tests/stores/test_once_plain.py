@@ -13,9 +13,9 @@ from sqlalchemy.orm import Session
 from acemq import Ack, App, ConfigurationError, Depends, HandlerTypeError, RetryPolicy, Topology, UnitOfWork
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
-from tests.proxy import Proxy
 from tests.stores.once_bank import DEBIT, deadlock
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT_SECONDS, until
 
 ALL, NOTHING = [1, 1, 1], [0, 0, 0]
 

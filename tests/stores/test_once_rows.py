@@ -10,7 +10,7 @@ from acemq.jobs import JobContext
 from tests.jobs.databases import sync_engine
 from tests.stores.shop import on_all, running
 from tests.stores.shop import shop as shop
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 class Ticket(SQLModel, table=True):

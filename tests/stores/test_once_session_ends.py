@@ -13,7 +13,7 @@ from sqlalchemy.util import await_only
 from acemq import AcemqError, Depends, FatalError
 from tests.stores.once_bank import NOTHING, on_sqlite
 from tests.stores.once_bank import bank as bank
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = on_sqlite
 BOOKED = (1, 0, 0, 1)

@@ -12,7 +12,7 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from acemq import App, ConfigurationError, EncodeError, MessageTooLargeError, RetryPolicy, Topology
 from tests.stores.places import Place, minimal
 from tests.stores.relaying import EACH, SERVERS, record
-from tests.waiting import until
+from tests.support.waiting import until
 
 ON_SQLITE = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 

@@ -11,8 +11,8 @@ from sqlalchemy import event
 from acemq import DbOutboxStore
 from tests.stores.places import Place, engine_for
 from tests.stores.relaying import EACH, POSTGRES, fill, log, record
+from tests.support.waiting import until
 from tests.transports.sql.bulk_rows import analyze_idle, rows_read
-from tests.waiting import until
 
 __all__ = ["log"]
 

@@ -8,7 +8,7 @@ import pytest
 from acemq import ConfigurationError
 from tests.stores.places import Place, minimal
 from tests.stores.relaying import EACH, SERVERS
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 async def with_reminders(place, mq, *ids):

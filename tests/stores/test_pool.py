@@ -11,7 +11,7 @@ import acemq
 from acemq import DbJobStore, DbOutboxStore
 from acemq._drivers.sql.engines import connection_of
 from tests.jobs.databases import async_engine, changed
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
 
 
 async def use_outbox(url, engine):

@@ -20,8 +20,8 @@ from acemq import (
     Topology,
 )
 from acemq.core.transport import Blocked, TransportError
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 HOUR = timedelta(hours=1)
 each_store = pytest.mark.parametrize("store_class", [RedisIdempotencyStore, RedisPayloadStore])

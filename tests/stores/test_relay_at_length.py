@@ -14,7 +14,7 @@ from acemq import AceMQ, DbOutboxStore
 from acemq.patterns.outbox.relay import OutboxRelay
 from tests.stores.places import Sql
 from tests.stores.relaying import EACH, LISTENING, Log, drained, listening, log, record
-from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 __all__ = ["log"]
 

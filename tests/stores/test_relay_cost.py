@@ -14,10 +14,10 @@ from acemq import DbOutboxStore
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.patterns.outbox import relay as relays
 from acemq.stores.sql import kept_connection
-from tests.proxy import Proxy
 from tests.stores.places import Place, engine_for
 from tests.stores.relaying import POSTGRES, drained, fetched, fill, log, record
-from tests.waiting import NEVER, until
+from tests.support.proxy import Proxy
+from tests.support.waiting import NEVER, until
 
 pytestmark = pytest.mark.filterwarnings("ignore:MemoryOutboxStore")
 

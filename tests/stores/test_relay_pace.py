@@ -10,7 +10,7 @@ from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker, delay
 from tests.stores.places import minimal
 from tests.stores.relaying import failing_with, log, of_key, payloads_in, record, store_with
-from tests.waiting import NEVER
+from tests.support.waiting import NEVER
 
 __all__ = ["log"]
 

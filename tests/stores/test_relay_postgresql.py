@@ -16,9 +16,9 @@ from acemq.stores.sql.outbox import floors as outbox_floors
 from tests.services.databases import LocalPostgreSQL
 from tests.stores.places import engine_for, place_at
 from tests.stores.relaying import POSTGRES, drained, fetched, fill, ids_of, log, of_key, record
+from tests.support.waiting import NEVER, until, until_async
 from tests.transports.sql.bulk_rows import analyze_idle
 from tests.transports.sql.replayed import most_entries_read, noting_statements
-from tests.waiting import NEVER, until, until_async
 
 __all__ = ["log"]
 

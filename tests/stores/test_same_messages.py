@@ -32,7 +32,7 @@ from acemq.stores.sql.claims.refusals import StoredRefusal
 from tests.jobs.databases import execute
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 TABLE = {
     "copy": {"success": "skip", "rejection": "refuse", "park": "refuse", "last attempt": "refuse"},

@@ -27,7 +27,7 @@ from acemq.jobs import Jobs
 from acemq.patterns.outbox import relay
 from acemq.stores.outbox_names import outbox_names
 from tests.stores.relaying import SERVERS, record
-from tests.waiting import NEVER, until
+from tests.support.waiting import NEVER, until
 
 ON_POSTGRESQL = pytest.mark.parametrize("place", ["postgresql"], indirect=True)
 

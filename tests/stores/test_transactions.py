@@ -26,9 +26,9 @@ from acemq import (
 )
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql.store_engine import StoreEngine
-from tests.proxy import Proxy
 from tests.stores.places import Place, Sql, begins_itself, engine_for
-from tests.waiting import until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until_async
 
 
 def record(n: int, **fields: Any) -> OutboxRecord:

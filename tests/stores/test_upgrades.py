@@ -17,8 +17,8 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
 from acemq._drivers.sql import upgrade_waits, upgrades
 from acemq.stores.sql.tables import claims_table
-from tests.pooler import pooler_of
-from tests.waiting import until, until_async
+from tests.support.pooler import pooler_of
+from tests.support.waiting import until, until_async
 
 LEASE = timedelta(minutes=1)
 SERVERS = ["postgresql", "psycopg", "mariadb"]

@@ -39,7 +39,7 @@ from acemq.errors import ClosedError, DriftError
 from acemq.testing.conformance.hooks import ZERO
 from acemq.testing.conformance.memory import MemoryConformance
 from acemq.transports.memory import MemoryBroker
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 class ForwardingTransport:

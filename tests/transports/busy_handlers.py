@@ -7,7 +7,7 @@ from collections import Counter
 
 import acemq
 from acemq import Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 LEASE_SECONDS = 3
 MESSAGES = 8

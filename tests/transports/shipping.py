@@ -16,7 +16,7 @@ from acemq import (
 )
 from acemq.cli.commands import app as commands
 from acemq.engine.connection import runtime_of
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 ON_SERVERS = [pytest.param(each, marks=pytest.mark.full) for each in ("rabbitmq", "redis", "kafka")]
 DATABASES = [pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "mariadb")]

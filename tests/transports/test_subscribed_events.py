@@ -9,6 +9,7 @@ import acemq
 from acemq import Ack, App, Message, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
 from acemq.engine.connection import runtime_of
 from acemq.patterns.bus import other_builds
+from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.shipping import (
     bound,
     build,
@@ -20,7 +21,6 @@ from tests.transports.shipping import (
 )
 from tests.transports.shipping import orders as orders
 from tests.transports.shipping import url as url
-from tests.waiting import LIMIT, until, until_async
 
 on_memory_and_rabbitmq = pytest.mark.parametrize(
     "url", ["memory", pytest.param("rabbitmq", marks=pytest.mark.full)], indirect=True

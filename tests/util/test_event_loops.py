@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from tests.waiting import LIMIT_SECONDS, NEVER
+from tests.support.waiting import LIMIT_SECONDS, NEVER
 
 PROGRAM = """
 import asyncio, os, signal

@@ -12,7 +12,7 @@ from acemq._util.aio import own_lookups
 from acemq.errors import StoreError
 from acemq.jobs import Jobs
 from acemq.testing import JobsHarness, MessageHarness
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @asynccontextmanager

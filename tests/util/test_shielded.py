@@ -9,8 +9,8 @@ import pytest
 import acemq
 from acemq._util.aio import shielded
 from acemq.core.transport import NotConnected
-from tests.leftovers import nothing_left_behind  # noqa: F401
 from tests.services.server import free_ports
+from tests.support.leftovers import nothing_left_behind  # noqa: F401
 
 
 async def turns() -> None:

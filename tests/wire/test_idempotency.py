@@ -14,7 +14,7 @@ from acemq.core.transport import Outgoing, Settlement, Verb
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.running import idempotency_of_step
 from tests.stores.places import Place, movable_place
-from tests.suites import full_cases
+from tests.support.suites import full_cases
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values
 

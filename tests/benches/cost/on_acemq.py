@@ -11,7 +11,7 @@ import acemq
 from acemq import App, Depends, UnitOfWork
 from acemq.jobs import JobContext, Jobs
 from tests.benches.cost.meter import LAPS, Order, book, measure
-from tests.waiting import NEVER
+from tests.support.waiting import NEVER
 
 
 def ledger_of(owner, name):

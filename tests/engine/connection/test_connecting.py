@@ -42,11 +42,11 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.base import reconnecting
 from acemq.transports.memory import MemoryBroker
 from tests.crash.conftest import remove
-from tests.proxy import Proxy
-from tests.secret import PASSWORD, assert_unprinted
 from tests.services import RabbitMQ, free_ports
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, refused_at_once, until
+from tests.support.proxy import Proxy
+from tests.support.secret import PASSWORD, assert_unprinted
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, NEVER, QUICK, refused_at_once, until
 
 # One event loop
 

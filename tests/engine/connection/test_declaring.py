@@ -21,7 +21,7 @@ from acemq import (
 )
 from acemq.core.topology import Queue
 from acemq.engine.connection import runtime_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 CLASSIC: dict[str, Any] = {"type": "classic"}
 BESIDE = ("", ".dlq", ".parked")

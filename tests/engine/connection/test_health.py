@@ -24,10 +24,10 @@ from acemq import (
 )
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
-from tests.proxy import Proxy
-from tests.secret import assert_unprinted
 from tests.services import RabbitMQ
-from tests.waiting import LIMIT_SECONDS, at_once, until, until_async
+from tests.support.proxy import Proxy
+from tests.support.secret import assert_unprinted
+from tests.support.waiting import LIMIT_SECONDS, at_once, until, until_async
 
 SOON = timedelta(milliseconds=200)
 

@@ -9,7 +9,7 @@ from acemq import Ack, MovableClock, PartitionFailure, RetryPolicy, Topology, To
 from acemq.core.topology import Finding, classic_retry_queue, retry_topology
 from acemq.engine.connection.helper_queues import HelperQueues
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 ON_EACH_BROKER = pytest.mark.parametrize("url", ["memory", "sqlite", "postgres", "rabbit", "redis"], indirect=True)
 

@@ -16,7 +16,7 @@ from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import broker as broker
 from tests.engine.leased import clock as clock
 from tests.engine.leased import mq as mq
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture(autouse=True)

@@ -13,7 +13,7 @@ import acemq
 from acemq import AceMQ, HandlerTypeError, Message, TaskDefinitionError
 from acemq.jobs import JobIdempotency, Jobs
 from acemq.stores.sql import DbIdempotencyStore
-from tests.waiting import until
+from tests.support.waiting import until
 
 type Load = Callable[[str], ModuleType]
 

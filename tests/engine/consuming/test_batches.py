@@ -27,8 +27,8 @@ from acemq.core.envelope import to_millis
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, NEVER, until
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, NEVER, until
 
 JSON = "application/json"
 SECOND = timedelta(seconds=1)

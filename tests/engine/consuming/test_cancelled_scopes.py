@@ -13,7 +13,7 @@ import acemq
 from acemq import AceMQ, Message
 from acemq.patterns.saga import Saga
 from tests.engine.queues import all_back
-from tests.waiting import until
+from tests.support.waiting import until
 
 type Handle = Callable[[Message[int]], Any]
 

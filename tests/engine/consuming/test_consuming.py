@@ -29,8 +29,8 @@ from acemq import (
 from acemq.core.transport import LeaseTerms
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.engine.consuming.crashing import crash
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, until
 
 if TYPE_CHECKING:
     from fractions import Fraction

@@ -22,7 +22,7 @@ from acemq import (
 from acemq.core import headers as h
 from acemq.transports.memory import MemoryBroker, raises
 from tests.engine.queues import put
-from tests.waiting import until
+from tests.support.waiting import until
 
 TWICE = RetryPolicy.fixed(2, timedelta(milliseconds=1))
 LARGEST = 2**63 - 1

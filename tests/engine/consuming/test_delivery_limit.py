@@ -14,7 +14,7 @@ from acemq.ops.messages.dead_letters import peek
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.faults import delay
 from tests.engine.consuming.crashing import crash
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 AT_ONCE = Backoff(first=timedelta(milliseconds=1), ceiling=timedelta(milliseconds=1))
 ROUNDS = 45

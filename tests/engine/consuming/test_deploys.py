@@ -12,7 +12,7 @@ from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.engine.consuming.crashing import crash
-from tests.waiting import until
+from tests.support.waiting import until
 
 AT_ONCE = 4
 ON_SERVERS = [pytest.param(each, marks=pytest.mark.full) for each in ("rabbit", "redis", "postgres", "sqlite")]

@@ -25,11 +25,11 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.rabbitmq.delivery_channel import ConsumerChannel
 from acemq.transports.rabbitmq.subscription import ACQUIRE_RETRY_SECONDS
-from tests.proxy import WAYS, Proxy
 from tests.services import RabbitMQ
+from tests.support.proxy import WAYS, Proxy
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, NEVER, QUICK, until, until_async
 from tests.transports.rabbitmq.helpers import suspend_leader
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, until, until_async
 
 
 class Watched:

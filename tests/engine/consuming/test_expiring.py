@@ -18,7 +18,7 @@ from acemq.core.transport import Delivery
 from acemq.engine.consuming.receiving.due import has_expired
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.sql import deliveries
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
 AWS = replace(

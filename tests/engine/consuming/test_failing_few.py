@@ -11,7 +11,7 @@ from acemq import AceMQ, Message, MovableClock, RetryPolicy, Topology
 from acemq.core.clock import sleep
 from acemq.engine.consuming.options import ConsumeOptions
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until
+from tests.support.waiting import until
 
 LONG = RetryPolicy.fixed(2, timedelta(seconds=25))
 """Spent in the consumer on RabbitMQ."""

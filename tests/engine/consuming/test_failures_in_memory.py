@@ -7,7 +7,7 @@ import pytest
 
 import acemq
 from acemq import RetryPolicy, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class Scan: ...

@@ -10,7 +10,7 @@ import pytest
 import acemq
 from acemq import Message, RetryPolicy, Topology
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from acemq import AceMQ, ClosedError, ConfigurationError, ConsumerState, Message
 from acemq.core.transport import NotConnected
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
-from tests.virtual_time import is_virtual
-from tests.waiting import until, until_async
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import until, until_async
 
 
 async def test_a_group_grows_and_shrinks_with_work_running_and_loses_and_cuts_off_nothing(

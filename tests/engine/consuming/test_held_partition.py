@@ -12,7 +12,7 @@ from acemq.engine.connection import blocked_loop, runtime_of
 from acemq.engine.consuming.watching.stalls import CHECKS_UNTIL_STALLED, StallDetector
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.real_time  # A thread makes the checks, by the real clock.
 

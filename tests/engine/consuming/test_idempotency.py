@@ -33,7 +33,7 @@ from acemq import (
 from acemq.codec import AnyCodec
 from acemq.core.clock import MovableClock
 from acemq.stores import PUT_BACK_AFTER
-from tests.waiting import until
+from tests.support.waiting import until
 
 LEASE = timedelta(seconds=30)
 

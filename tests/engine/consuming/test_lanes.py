@@ -34,7 +34,7 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.port import MemoryTransport
 from tests.engine.consuming.crashing import crash
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
 LOW, NORMAL, HIGH = range(3)

@@ -10,7 +10,7 @@ from acemq import Topology
 from acemq.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay, raises
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.virtual_time
 

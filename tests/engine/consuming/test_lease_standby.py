@@ -7,8 +7,8 @@ import pytest
 import acemq
 from acemq import Topology
 from acemq.core.lease_standby import is_standby_thread
-from tests.blocked_loop import clock as clock
-from tests.waiting import until
+from tests.support.blocked_loop import clock as clock
+from tests.support.waiting import until
 
 LEASE_SECONDS = 60
 

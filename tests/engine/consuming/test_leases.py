@@ -14,7 +14,7 @@ from tests.engine.leased import LEASE
 from tests.engine.leased import broker as broker
 from tests.engine.leased import clock as clock
 from tests.engine.leased import mq as mq
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def test_a_handler_longer_than_its_lease_is_started_once(mq: AceMQ, clock: MovableClock) -> None:

@@ -11,7 +11,7 @@ from acemq import AceMQ, Ack, Diagnostic, Envelope, FatalError, Message, RetryPo
 from acemq.core import headers as h
 from acemq.engine.connection import runtime_of
 from acemq.engine.consuming.settling.outcomes import OUTCOMES, Case
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class CarrierDown(Exception):

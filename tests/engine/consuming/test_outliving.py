@@ -12,7 +12,7 @@ from acemq import ConsumeInterceptor, MemoryIdempotencyStore, Topology
 from acemq.core.clock import MovableClock
 from acemq.engine.connection import runtime_of
 from tests.engine.also_on_redis import url as url
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 AT_ONCE, HOUR = timedelta(), timedelta(hours=1)
 

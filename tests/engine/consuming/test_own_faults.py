@@ -28,7 +28,7 @@ from acemq.core import transport as port
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered import sharing
 from acemq.transports.memory import MemoryBroker, Profile, raises
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def nothing_held(consumer: acemq.Consumer) -> None:

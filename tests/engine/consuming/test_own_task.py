@@ -13,7 +13,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Batch, Diagnostic, JsonCodec, Message, PartitionFailure, RetryPolicy, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 TENANT = ContextVar("tenant", default="of nobody")
 

@@ -9,8 +9,8 @@ import pytest
 
 import acemq
 from acemq import AceMQ, ConsumerState, Message, MovableClock
-from tests.virtual_time import is_virtual
-from tests.waiting import until, until_async
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from acemq import AceMQ, App, Batch, HandlerTypeError, Message, Routes, Topology
 from acemq.app.app import program_of
 from acemq.app.asyncapi import describe
 from acemq.testing import MessageHarness
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @dataclass

@@ -9,7 +9,7 @@ import pytest
 import acemq
 from acemq import Ack, Message, RetryPolicy, Topology
 from acemq.core.clock import MovableClock
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 SECOND = timedelta(seconds=1)
 

@@ -17,8 +17,8 @@ from acemq import (
     PulledMessage,
     TopologyError,
 )
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT, LIMIT_SECONDS, until, until_async
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, until, until_async
 
 
 async def some(receiving: MessageStream[int], count: int) -> list[PulledMessage[int]]:

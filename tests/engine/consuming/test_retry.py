@@ -24,7 +24,7 @@ from acemq import (
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
 

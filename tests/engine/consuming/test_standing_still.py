@@ -26,7 +26,7 @@ from acemq import (
 from acemq.engine.connection import blocked_loop, runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.real_time  # a thread makes the checks, by the real clock
 

@@ -28,8 +28,8 @@ from acemq.engine.connection import runtime_of
 from acemq.engine.telemetry import RUNG_MISSING
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.engine.queues import all_back
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, NEVER, until
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, NEVER, until
 
 
 async def test_six_busy_consumers_close_within_the_budget_and_their_messages_come_again(

@@ -18,8 +18,8 @@ from acemq import (
     TopologyMode,
 )
 from tests.engine.also_on_redis import url as url
-from tests.proxy import Proxy
-from tests.waiting import QUICK, until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import QUICK, until, until_async
 
 
 @pytest.fixture

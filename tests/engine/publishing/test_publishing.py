@@ -30,9 +30,9 @@ from acemq import (
 )
 from acemq.engine.connection import runtime_of
 from acemq.engine.publishing.pending import MAX_WINDOW_BYTES
-from tests.proxy import Proxy
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.proxy import Proxy
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, until
 
 
 async def test_a_receipt_says_that_the_message_is_confirmed_and_routed(mq: AceMQ, queue: str) -> None:

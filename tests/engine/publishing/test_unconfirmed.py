@@ -10,7 +10,7 @@ from acemq import Message, RetryPolicy, Topology
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.virtual_time

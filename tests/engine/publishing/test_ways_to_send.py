@@ -11,7 +11,7 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.faults import delay
 from tests.engine.telemetry.recorded import points, reader, spans  # noqa: F401
-from tests.waiting import until
+from tests.support.waiting import until
 
 ENVELOPE = Envelope.of("order", headers={"tenant": "a"})
 OPTIONS = [

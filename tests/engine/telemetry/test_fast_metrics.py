@@ -27,7 +27,7 @@ from acemq.jobs import Jobs
 from tests.engine.telemetry.meters import points
 from tests.engine.telemetry.meters import provide as provide
 from tests.engine.telemetry.meters import sdk_calls as sdk_calls
-from tests.waiting import until
+from tests.support.waiting import until
 
 DELTA = dict.fromkeys((Counter, Histogram), AggregationTemporality.DELTA)
 BUCKETS = (1, 2, 5)

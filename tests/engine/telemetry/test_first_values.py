@@ -10,7 +10,7 @@ import acemq
 from acemq import Ack, FatalError, MemoryJobStore, MemoryOutboxStore, StoreError, Topology
 from acemq.jobs import Jobs
 from tests.engine.telemetry.meters import points, provide, sdk_calls
-from tests.waiting import until
+from tests.support.waiting import until
 
 __all__ = ["provide", "sdk_calls"]
 

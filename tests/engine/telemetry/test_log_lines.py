@@ -27,7 +27,7 @@ from acemq import (
 )
 from acemq.engine.telemetry import DEAD_LETTERED, IDEMPOTENCY_FAILED, RETRIED
 from tests.engine.telemetry.recorded import spans
-from tests.waiting import until
+from tests.support.waiting import until
 
 __all__ = ["spans"]
 

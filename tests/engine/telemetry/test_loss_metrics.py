@@ -8,9 +8,9 @@ import acemq
 from acemq import Topology
 from acemq.transports.memory import MemoryBroker
 from tests.engine.telemetry.recorded import points, reader
+from tests.support.waiting import until
 from tests.transports.redis.client import key
 from tests.transports.sql.wiping import WIPE
-from tests.waiting import until
 
 __all__ = ["reader"]
 

@@ -8,7 +8,7 @@ import acemq
 from acemq import Ack, RetryPolicy, Topology
 from acemq.engine.telemetry.redaction import redacted_error, redacted_text, spellings_of
 from tests.engine.telemetry.recorded import spans as spans
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 KEY = "k3y-" + "of-the-api"  # A traceback quotes the lines of this file.
 URL = f"https://shop:{KEY}@rates.example/today?appid={KEY}"

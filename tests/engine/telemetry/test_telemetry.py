@@ -39,7 +39,7 @@ from acemq.transports.memory import MemoryBroker, raises
 from tests.engine.telemetry.recorded import named, points
 from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def test_one_trace_leads_from_a_publish_over_its_handler_to_what_that_publishes(

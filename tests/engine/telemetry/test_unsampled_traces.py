@@ -23,7 +23,7 @@ import acemq
 from acemq import Topology
 from acemq.engine.telemetry.spans import context_of, headers_of, span_context_in
 from acemq.engine.telemetry.unsampled import UnsampledSpans
-from tests.waiting import until
+from tests.support.waiting import until
 
 TRACE, SPAN = "0af7651916cd43dd8448eb211c80319c", "00ad6b7169203331"
 

@@ -11,7 +11,7 @@ from acemq.jobs import Actor, DeadReason, JobFilter, Jobs, Place
 from acemq.jobs.values import Requeue
 from acemq.ops.jobs import bulk_jobs
 from tests.jobs.databases import DATABASES, job_store, new_database
-from tests.waiting import until
+from tests.support.waiting import until
 
 GROUP = 'a%"é\\_'
 

@@ -13,8 +13,8 @@ from acemq.errors import StoreUnavailableError
 from acemq.jobs import Place
 from tests.jobs.cluster import Cluster
 from tests.jobs.pooled_program import Till
-from tests.pooler import pooler_of
-from tests.waiting import until, until_async
+from tests.support.pooler import pooler_of
+from tests.support.waiting import until, until_async
 
 RESTARTS = 5
 POOLED_SECONDS = 60

@@ -10,7 +10,7 @@ from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import Plan, times
 from tests.jobs.sagas_program import CALLS, MOMENTS, POINTS, register
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 RARELY = [("sqlite", False), *((kind, fails) for kind in ("postgresql", "mariadb", "redis") for fails in (True, False))]
 

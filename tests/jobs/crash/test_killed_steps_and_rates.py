@@ -12,7 +12,7 @@ from tests.jobs.cluster import AheadClock
 from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.jobs.program import Plan, times
 from tests.jobs.steps_program import NAMES, POINTS, register
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 STORES = (*DATABASES, "redis")
 PROGRAM = "tests.jobs.steps_program"

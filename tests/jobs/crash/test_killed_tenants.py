@@ -17,7 +17,7 @@ from tests.crash.process import Workers
 from tests.jobs.databases import job_store
 from tests.jobs.program import Plan
 from tests.jobs.tenants_program import RATE, WORKERS, register
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 TENANTS = [f"tenant-{number}" for number in range(100)]
 STRICT = TENANTS[::10]

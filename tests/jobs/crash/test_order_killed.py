@@ -12,7 +12,7 @@ import pytest
 from acemq.jobs import JobFilter, Place
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 

@@ -19,7 +19,7 @@ from acemq import Depends, MemoryJobStore, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards.step_inputs import given_to
 from tests.jobs.guards.entries import is_refused
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 HIDDEN = ContextVar("hidden")
 WRITE = "INSERT INTO entries VALUES (5)"

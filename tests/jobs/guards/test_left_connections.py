@@ -23,7 +23,7 @@ from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.resources import is_busy
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.cluster import end_of
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"

@@ -27,7 +27,7 @@ from acemq.engine.dependencies import is_success
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.cluster import end_of
 from tests.jobs.guards.entries import Entry
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 TWICE = RetryPolicy.fixed(2, 0)
 WHOLE = ["debit", "credit"]

@@ -18,7 +18,7 @@ from acemq.jobs import JobContext, Jobs, current_job
 from acemq.testing import override_dependencies
 from tests.jobs.guards.entries import Base, Entry, fail_once, is_refused
 from tests.jobs.program import AT_ONCE
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 from acemq import Depends, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.guards.entries import Base, Entry
-from tests.waiting import LIMIT_SECONDS, until_async
+from tests.support.waiting import LIMIT_SECONDS, until_async
 
 SESSION = ContextVar("session")
 

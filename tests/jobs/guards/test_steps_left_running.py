@@ -18,7 +18,7 @@ from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.guards.entries import Base, Entry, fail_once
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
 

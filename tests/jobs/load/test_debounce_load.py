@@ -9,7 +9,7 @@ import pytest
 from acemq.jobs import Dedupe, Jobs, Place, Until
 from tests.jobs.cluster import SERVERS, on
 from tests.jobs.databases import async_engine, job_store
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 KEYS, CALLERS, CALLS = "ab", 4, 60
 

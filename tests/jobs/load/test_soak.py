@@ -8,7 +8,7 @@ import pytest
 
 from acemq import DbJobStore, MemoryJobStore, RetryPolicy
 from acemq.jobs import JobContext, Jobs
-from tests import processes
+from tests.support import processes
 
 JOBS = int(os.environ.get("ACEMQ_SOAK_JOBS", "40000"))
 

@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from acemq import App, Depends, RetryPolicy, Topology
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 on_each_database = pytest.mark.parametrize("url", DATABASES, indirect=True)
 of_each_kind = pytest.mark.parametrize("kind", ["async", "plain"])

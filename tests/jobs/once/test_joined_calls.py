@@ -17,7 +17,7 @@ from acemq.patterns.once.other_sessions import _warn_once
 from acemq.testing import JobsHarness, message
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
 from tests.jobs.once.roles import as_step_or_task, task_of
-from tests.waiting import LIMIT, until_async
+from tests.support.waiting import LIMIT, until_async
 
 KEY = Dedupe("booking-7", Until.DONE)
 

@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 from acemq import RetryPolicy
 from acemq.jobs import JobContext
 from tests.jobs.once.conftest import entry, of_each_kind
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 
 @of_each_kind

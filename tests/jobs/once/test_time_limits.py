@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from acemq import RetryPolicy
 from acemq.jobs import JobContext
 from tests.jobs.databases import execute
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)]
 

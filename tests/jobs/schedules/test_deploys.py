@@ -11,7 +11,7 @@ from acemq.jobs.schedules.declaring import change_of
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.ops.attention.schedules import check_schedule
 from acemq.testing import JobsHarness
-from tests.waiting import until
+from tests.support.waiting import until
 
 NOT_DECLARED = "no running worker declares it; import its module in a worker's program, or remove it"
 

@@ -16,7 +16,7 @@ from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, SECOND, on
 from tests.jobs.schedules.reference import utc
-from tests.waiting import until
+from tests.support.waiting import until
 
 ALL = {"misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
 

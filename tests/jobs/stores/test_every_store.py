@@ -12,7 +12,7 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES, job_store
 from tests.jobs.program import times
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 MINUTE = timedelta(minutes=1)
 HARD_TO_STORE = "\0\ud800" + "\N{COLLISION SYMBOL}" * 250_000

@@ -24,7 +24,7 @@ from acemq.jobs.values import NewJob
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES, job_store, sync_engine
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)

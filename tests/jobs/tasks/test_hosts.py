@@ -11,7 +11,7 @@ import pytest
 import acemq
 from acemq import App, DbJobStore, MemoryJobStore, RetryPolicy, StoreUnavailableError, TaskDefinitionError
 from acemq.jobs import BlockingJobs, JobContext, Jobs
-from tests.waiting import until
+from tests.support.waiting import until
 
 LIMIT = timedelta(seconds=30)
 

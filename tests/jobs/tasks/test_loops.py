@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from acemq import DbJobStore, LoopError, MemoryJobStore, StoreUnavailableError
 from acemq.jobs import BlockingJobs, Jobs, Place
 from tests.jobs.databases import async_engine, job_store, new_database
-from tests.waiting import until
+from tests.support.waiting import until
 
 LIMIT = timedelta(seconds=30)
 SERVERS = ("postgresql", "redis")

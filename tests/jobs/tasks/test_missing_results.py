@@ -10,7 +10,7 @@ from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
 from tests.jobs.worker.children import HOUR
 from tests.jobs.worker.each_store import stored_jobs as stored_jobs
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 def revenue(cents: int) -> int:

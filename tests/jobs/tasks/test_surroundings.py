@@ -15,7 +15,7 @@ from tests.crash.process import ROOT
 from tests.jobs.cluster import AheadClock, end_of, on, state_of
 from tests.jobs.databases import DATABASES
 from tests.jobs.program import times
-from tests.waiting import until
+from tests.support.waiting import until
 
 WEB = """
 import asyncio, contextlib, os, signal

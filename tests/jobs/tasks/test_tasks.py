@@ -21,7 +21,7 @@ from acemq.jobs import (
     current_job,
 )
 from acemq.jobs.stores.memory import MemoryJobStore
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 @dataclass

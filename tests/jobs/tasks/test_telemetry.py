@@ -15,7 +15,7 @@ from acemq.jobs import Breaker, Dedupe, JobContext, JobIdempotency, Until, curre
 from tests.engine.telemetry.recorded import named, points
 from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans
-from tests.waiting import until
+from tests.support.waiting import until
 
 PAGE = Path(__file__).parents[3] / "docs" / "reference" / "metrics.md"
 

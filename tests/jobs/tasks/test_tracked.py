@@ -14,7 +14,7 @@ from acemq.jobs import CancelResult, JobContext, JobLimits, Jobs, Place
 from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import times
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 STORES = ("sqlite", "postgresql", "redis", pytest.param("mariadb", marks=pytest.mark.full))
 ONE_ATTEMPT = RetryPolicy.none()

@@ -18,8 +18,8 @@ from acemq.jobs import Dedupe, JobContext, Jobs, Place, Until
 from acemq.jobs.values import JobState
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 ORDER = sa.text("INSERT INTO orders VALUES (:number)")
 AT_ONCE = RetryPolicy.exponential(3, first=timedelta(milliseconds=1))

@@ -3,8 +3,8 @@
 from datetime import timedelta
 
 from acemq import RetryPolicy
-from tests import processes
-from tests.waiting import until, until_async
+from tests.support import processes
+from tests.support.waiting import until, until_async
 
 ONCE = RetryPolicy.none()
 MOMENT, HOUR = timedelta(milliseconds=1), timedelta(hours=1)

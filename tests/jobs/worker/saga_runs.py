@@ -2,7 +2,7 @@
 
 from acemq import FatalError
 from tests.jobs.shop_saga import Order
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 ORDER = Order("o-1")
 AWAY, REFUSED = ConnectionError("away"), FatalError("refused")

@@ -9,7 +9,7 @@ from acemq.jobs import Dedupe, JobContext, Jobs, Retention, Until
 from acemq.testing import JobsHarness
 from acemq.testing.conformance.jobs.bench import DAY, HOUR
 from tests.jobs.worker.each_store import bench as bench
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 def program(store, **options):

@@ -16,7 +16,7 @@ from acemq.jobs.values import GiveBack, Snooze
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND, retry
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.worker.each_store import bench as bench
-from tests.waiting import until
+from tests.support.waiting import until
 
 ONCE = RetryPolicy.none()
 

@@ -11,7 +11,7 @@ from acemq.jobs import Jobs
 from tests.app.conftest import ONE_REQUEST_SECONDS
 from tests.jobs.cluster import SERVERS, end_of, on, state_of
 from tests.jobs.program import times
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 async def until_draining(cluster):

@@ -7,7 +7,7 @@ import pytest
 from acemq.jobs.values import Place, Succeed
 from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.databases import DATABASES, new_database
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 @pytest.mark.parametrize("kind", [*DATABASES, "redis"])

@@ -13,7 +13,7 @@ from acemq.jobs import Breaker, JobFilter, JobIdempotency, Jobs, Place
 from tests.jobs.cluster import SERVERS, end_of, state_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import AT_ONCE, times
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 

@@ -12,7 +12,7 @@ from acemq.jobs.worker.handling.threads import MAX_ABANDONED_THREADS
 from acemq.testing import JobsHarness
 from tests.jobs.worker.children import ONCE
 from tests.jobs.worker.each_store import stored_jobs as stored_jobs
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 
 class Account:

@@ -9,7 +9,7 @@ from acemq import DbJobStore
 from tests.jobs.cluster import Cluster, end_of, on
 from tests.jobs.program import times
 from tests.jobs.simulation import Link
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 LISTENERS = "FROM pg_stat_activity WHERE datname = current_database() AND query ILIKE 'LISTEN%'"
 

@@ -20,8 +20,8 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.cluster import AheadClock
 from tests.jobs.databases import async_engine, changed, execute, job_store, new_database, sync_engine
 from tests.jobs.program import times
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 PATIENCE = timedelta(seconds=60)
 SHORT = times(heartbeat=0.5, heartbeat_timeout=4)

@@ -2,7 +2,7 @@
 
 from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import fetching
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def test_a_changing_number_of_tasks_needs_few_statements(tmp_path, monkeypatch):

@@ -11,7 +11,7 @@ from acemq.jobs import Breaker
 from tests.jobs.cluster import SERVERS, end_of, on
 from tests.jobs.databases import DATABASES
 from tests.jobs.program import IN_AN_HOUR, SHORT_LEASES, times
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.full

@@ -13,7 +13,7 @@ from acemq import DbJobStore, MemoryJobStore, RetryPolicy
 from acemq.jobs import Breaker, JobContext, Jobs
 from acemq.jobs.values import JobFilter, Place
 from tests.jobs.databases import async_engine
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 AT_ONCE = RetryPolicy.fixed(2, timedelta(0))
 

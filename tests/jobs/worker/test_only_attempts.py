@@ -11,7 +11,7 @@ from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
 from tests.jobs.worker.children import ONCE, in_child
 from tests.jobs.worker.each_store import stored_jobs as stored_jobs
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 AT_ONCE = {"drain": 30.001, "stop_grace": 30}
 """A stop cancels the handlers at once, and waits for them."""

@@ -12,7 +12,7 @@ from tests.jobs.cluster import SERVERS, Cluster, end_of, on, state_of
 from tests.jobs.databases import DATABASES
 from tests.jobs.program import SHORT_LEASES, times
 from tests.jobs.simulation import Link
-from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 NO_RECOVERY = times(**SHORT_LEASES, recovery_interval=600)
 

@@ -34,8 +34,8 @@ from tests.jobs.worker.children import (
     own_children,
     result_of,
 )
-from tests.processes import is_running
-from tests.waiting import until, until_async
+from tests.support.processes import is_running
+from tests.support.waiting import until, until_async
 
 ROOT = Path(__file__).parents[3]
 

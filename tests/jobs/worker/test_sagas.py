@@ -28,7 +28,7 @@ from tests.jobs.databases import async_engine, job_store, new_database
 from tests.jobs.program import IN_AN_HOUR, times
 from tests.jobs.shop_saga import Order, Receipt, Shop
 from tests.jobs.worker.saga_runs import AWAY, ORDER, REFUSED, waits_for_retry
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 ONCE, TWICE = RetryPolicy.none(), RetryPolicy.fixed(2, MINUTE)

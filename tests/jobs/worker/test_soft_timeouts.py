@@ -11,7 +11,7 @@ from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 from tests.jobs import soft_tasks
 from tests.jobs.worker.children import MOMENT, all_gone, ended, failures, in_child, own_children, result_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 SOON = timedelta(milliseconds=300)
 

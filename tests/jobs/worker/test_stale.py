@@ -7,7 +7,7 @@ import pytest
 
 from tests.jobs.cluster import SERVERS, end_of, on, state_of
 from tests.jobs.program import SHORT_LEASES, times
-from tests.waiting import until
+from tests.support.waiting import until
 
 STALE = SHORT_LEASES | {"recovery_interval": 600}
 """Only the test recovers jobs, so that a busy machine takes none from the worker."""

@@ -7,8 +7,8 @@ import pytest
 
 from acemq import DbJobStore
 from acemq.jobs import JobContext, Jobs
-from tests.blocked_loop import clock as clock
-from tests.waiting import until
+from tests.support.blocked_loop import clock as clock
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, OPERATO
 from tests.jobs.cluster import end_of, on, state_of
 from tests.jobs.databases import async_engine, execute, job_store
 from tests.jobs.simulation import Link
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 everywhere = on("sqlite", "postgresql", "redis")
 RARE_HEARTBEATS = {"heartbeat": timedelta(minutes=10), "heartbeat_timeout": timedelta(hours=1)}

@@ -14,7 +14,7 @@ from acemq import LeaseLostError
 from acemq.jobs import JobContext, JobHandle, current_job
 from tests.jobs.cluster import end_of, on
 from tests.jobs.program import AT_ONCE, times
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECOND = timedelta(seconds=1)
 

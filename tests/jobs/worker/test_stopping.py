@@ -15,7 +15,7 @@ from acemq import Ack, App, ClosedError, DbJobStore, MemoryJobStore
 from acemq.contrib.starlette import health_routes
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.simulation import Link
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 
 async def for_ever():

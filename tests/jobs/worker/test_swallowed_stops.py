@@ -14,7 +14,7 @@ import pytest
 from acemq import Ack, Depends, JobStoppedError
 from acemq.jobs import Failure, JobContext
 from tests.jobs.newsletters import MAILS, SLOW_MAIL, program
-from tests.waiting import until
+from tests.support.waiting import until
 
 AT_ONCE = {"drain": timedelta(seconds=20.001), "stop_grace": timedelta(seconds=20)}
 

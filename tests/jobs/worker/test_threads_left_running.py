@@ -10,7 +10,7 @@ from acemq import RetryPolicy, Saga
 from acemq.jobs import JobIdempotency
 from tests.jobs.cluster import end_of
 from tests.jobs.program import times
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture

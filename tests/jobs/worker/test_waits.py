@@ -27,7 +27,7 @@ from acemq.testing import JobsHarness
 from tests.jobs.cluster import end_of
 from tests.jobs.databases import async_engine, job_store, new_database, sync_engine
 from tests.jobs.program import times
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 STORES = ["sqlite", "postgresql", "redis", pytest.param("mariadb", marks=pytest.mark.full)]

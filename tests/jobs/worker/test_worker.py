@@ -11,7 +11,7 @@ from acemq import Ack, ConfigurationError, RetryPolicy
 from acemq.errors import ThrottledError
 from acemq.jobs import CancelReason, Failure, JobContext, JobIdempotency, JobState, current_job
 from acemq.jobs.values import JobFilter, Place
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 AT_ONCE = RetryPolicy.fixed(2, timedelta(0))
 

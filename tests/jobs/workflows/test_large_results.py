@@ -9,7 +9,7 @@ from acemq import JobFailedError, MemoryJobStore
 from acemq.jobs import JobContext, JobLimits, Jobs
 from acemq.jobs.stores.shared_calls import SharedCalls
 from acemq.jobs.values import MAX_ENTRY_BYTES, MAX_RESULT_BYTES
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 HOUR = 3_600
 AROUND = len('{"result":""}')

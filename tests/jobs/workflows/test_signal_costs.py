@@ -3,7 +3,7 @@
 import pytest
 
 from acemq.jobs import JobContext
-from tests.calls import Calls
+from tests.support.calls import Calls
 
 
 @pytest.mark.parametrize("has_ids", [False, True], ids=["values", "ids"])

@@ -19,7 +19,7 @@ from acemq.ops.processes.control import read_processes
 from tests.jobs.databases import DATABASES, new_database, sync_engine
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import HOUR, MINUTE, SECOND, on
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 EVERY_STORE = on("memory", "sqlite", full=["redis", "postgresql", "mariadb"])
 

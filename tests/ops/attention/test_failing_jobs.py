@@ -14,7 +14,7 @@ from acemq.ops.jobs.job_search import JobQuery, search_jobs
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
 from tests.ops.attention.job_runs import DOWN, retry, run, succeed
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 pytestmark = on("memory", "sqlite", full=["redis", "postgresql", "mariadb"])
 

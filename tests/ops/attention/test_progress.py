@@ -26,7 +26,7 @@ from acemq.ops.processes.control import Processes, read_processes
 from acemq.transports.memory import MemoryBroker
 from tests.deck.shop import Visitor, by_header
 from tests.ops.troubled import fail, handle, hang
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 @pytest.fixture

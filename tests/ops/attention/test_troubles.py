@@ -23,7 +23,7 @@ from tests.jobs.databases import async_engine, new_database
 from tests.ops import troubled
 from tests.services import Prometheus, free_ports
 from tests.services.moto import Moto, aws_environment
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 TROUBLES = {
     # trouble: the entry and its subject, the alert and its queue

@@ -8,7 +8,7 @@ import pytest
 from acemq import App, Topology, connect
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.base.sources import Sources
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 @pytest.fixture(params=["memory", pytest.param("rabbitmq", marks=pytest.mark.full)])

@@ -11,7 +11,7 @@ from acemq import App, DbOutboxStore, FatalError, RetryPolicy, Topology, UnitOfW
 from acemq.deck.deck import sources_of
 from acemq.ops.explain import explain
 from acemq.ops.explain.parts import all_parts
-from tests.waiting import LIMIT, until_async
+from tests.support.waiting import LIMIT, until_async
 
 
 @dataclass

@@ -6,7 +6,7 @@ from acemq import FatalError, RetryPolicy, Topology, UnitOfWork
 from acemq.jobs import JobContext
 from acemq.ops.explain.missing_parts import BATCH_SENDS_TEXT, JOB_SENDS_TEXT, NO_BEGINNING_TEXT
 from tests.ops.explain.order_shop import Order, OrderShop, outline, part_named, tree_of_order
-from tests.waiting import NEVER, until
+from tests.support.waiting import NEVER, until
 
 
 def take_orders(service, to, **options):

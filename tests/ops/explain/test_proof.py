@@ -21,7 +21,7 @@ from acemq import (
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
 from tests.ops.explain.order_shop import Service, outline
-from tests.waiting import LIMIT, NEVER, until, until_async
+from tests.support.waiting import LIMIT, NEVER, until, until_async
 
 
 def pay_with(service, *, once=True, retry=None, **options):

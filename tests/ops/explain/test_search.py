@@ -11,7 +11,7 @@ from acemq.jobs import Jobs
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
 from acemq.ops.messages import looks
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.filterwarnings("ignore:.*MemoryOutboxStore")]
 

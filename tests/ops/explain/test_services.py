@@ -9,7 +9,7 @@ from acemq.ops.explain.parts import all_parts
 from tests.ops.explain.order_shop import outline, part_named
 from tests.ops.explain.two_services import FATES, TwoServices
 from tests.stores.places import engine_for
-from tests.waiting import LIMIT, NEVER
+from tests.support.waiting import LIMIT, NEVER
 
 TWO_HOURS = 7_200_000
 

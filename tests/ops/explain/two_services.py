@@ -10,7 +10,7 @@ from sqlalchemy import text
 from acemq import FatalError, Message, RetryPolicy, Topology, UnitOfWork
 from acemq.ops.explain import explain
 from tests.ops.explain.order_shop import Service
-from tests.waiting import LIMIT, NEVER, until_async
+from tests.support.waiting import LIMIT, NEVER, until_async
 
 FATES = "paid", "held", "declined", "retried", "waiting"
 ALL_HANDLERS = {"orders", "payments", "ledger", "billing.shop"}

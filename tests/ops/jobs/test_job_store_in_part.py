@@ -8,7 +8,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.base.sources import Sources
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 async def overview_with(within=LIMIT, **calls):

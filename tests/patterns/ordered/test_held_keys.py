@@ -40,10 +40,10 @@ from acemq.patterns.ordered.held import fence, intake
 from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.calls import Calls
 from tests.patterns.held_bank import HeldBank
 from tests.stores.places import url_for
-from tests.waiting import until, until_async
+from tests.support.calls import Calls
+from tests.support.waiting import until, until_async
 
 ON_EACH_DATABASE = pytest.mark.parametrize("engine", ["sqlite", "postgresql", "mariadb"], indirect=True)
 

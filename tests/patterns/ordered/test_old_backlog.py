@@ -21,9 +21,9 @@ from acemq import (
 from acemq.errors import ReplayError
 from acemq.patterns.ordered import force
 from acemq.testing import MessageHarness
-from tests.old_messages import REASON, of_six_weeks, purge_old_claim, send_old
 from tests.patterns.held_bank import HeldBank
-from tests.waiting import until, until_async
+from tests.support.old_messages import REASON, of_six_weeks, purge_old_claim, send_old
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture

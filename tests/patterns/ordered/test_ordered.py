@@ -49,9 +49,9 @@ from acemq.transports.memory import MemoryBroker, Profile
 from tests.conftest import StartRabbitMQ
 from tests.engine.also_on_redis import url as url
 from tests.engine.telemetry.recorded import points, seconds
-from tests.proxy import Proxy
-from tests.virtual_time import is_virtual
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.proxy import Proxy
+from tests.support.virtual_time import is_virtual
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 A_MOMENT = timedelta(milliseconds=10)
 STOP, RETRY_IN_PLACE, SKIP = PartitionFailure.STOP, PartitionFailure.RETRY_IN_PLACE, PartitionFailure.SKIP

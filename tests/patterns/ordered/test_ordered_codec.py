@@ -26,7 +26,7 @@ from acemq import (
 from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
-from tests.waiting import until
+from tests.support.waiting import until
 
 ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"one": bytes(range(32))}, current="one"))
 

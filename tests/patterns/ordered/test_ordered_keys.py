@@ -23,7 +23,7 @@ from acemq.patterns.base.partition_keys import fnv1a, key_hash_in
 from acemq.patterns.ordered.redelivery import Redelivery
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class Book:

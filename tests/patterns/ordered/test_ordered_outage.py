@@ -11,7 +11,7 @@ from acemq.cli.run.limits import LimitWatch
 from acemq.core.clock import sleep
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class Service:

@@ -10,7 +10,7 @@ from acemq.engine.consuming.receiving import buffer
 from acemq.engine.telemetry import OWNER_CHANGED
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 HOUR = timedelta(hours=1)
 on_each_profile = pytest.mark.parametrize(

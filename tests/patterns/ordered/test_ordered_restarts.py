@@ -8,7 +8,7 @@ from acemq import PartitionFailure, connect
 from acemq.core.transport import Settlement, Verb
 from acemq.engine.connection import runtime_of
 from tests.engine.consuming.crashing import crash
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture(

@@ -20,7 +20,7 @@ from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 async def ignore(message):

@@ -10,7 +10,7 @@ from acemq import App, ApplyMode, CapabilityError, PartitionCountError, Topology
 from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
-from tests.waiting import until
+from tests.support.waiting import until
 
 EXTERNAL = Topology().queue("transfers", external=True)
 

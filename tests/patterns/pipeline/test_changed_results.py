@@ -8,7 +8,7 @@ import pytest
 
 from acemq import App, ReplayError, SlipForm, connect
 from acemq.testing import MessageHarness
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.parametrize("interop", [False, True])

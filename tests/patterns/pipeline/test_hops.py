@@ -33,7 +33,7 @@ from acemq.engine.connection import runtime_of
 from acemq.stores.sql import DbIdempotencyStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile, delay
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 each_form = pytest.mark.parametrize("form", list(SlipForm))

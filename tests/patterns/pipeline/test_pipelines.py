@@ -32,7 +32,7 @@ from acemq.core import headers as h
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from tests.engine.also_on_redis import url as url
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 
 @dataclass

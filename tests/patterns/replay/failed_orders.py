@@ -1,7 +1,7 @@
 """Fills a dead-letter queue with orders that have failed for different reasons."""
 
 from acemq import RetryPolicy, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 class CarrierError(Exception):

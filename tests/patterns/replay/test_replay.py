@@ -26,7 +26,7 @@ from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import raises
 from tests.engine.also_on_redis import url as url
 from tests.engine.queues import left
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture

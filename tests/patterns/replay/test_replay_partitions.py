@@ -8,7 +8,7 @@ from acemq.core import headers as h
 from tests.engine.queues import left, put
 from tests.patterns.replay.each_broker import script as script
 from tests.patterns.replay.each_broker import url as url
-from tests.waiting import until
+from tests.support.waiting import until
 
 NUMBERS = range(12)
 

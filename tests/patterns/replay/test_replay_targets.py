@@ -10,7 +10,7 @@ from acemq.core import headers as h
 from acemq.testing import MessageHarness
 from tests.engine.also_on_redis import url as url
 from tests.engine.queues import left, put
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ import acemq
 from acemq import Topology
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
-from tests.leftovers import nothing_left_behind as nothing_left_behind
+from tests.support.leftovers import nothing_left_behind as nothing_left_behind
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.patterns.streams.apps import app_with
 from tests.patterns.streams.readers import Seen, named
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.parametrize("mode", [acemq.ApplyMode.CREATE, acemq.ApplyMode.VERIFY])

@@ -13,7 +13,7 @@ import acemq
 from acemq import DbOffsetStore, From
 from acemq.transports.rabbitmq import subscription
 from tests.patterns.streams.readers import Seen, Shared
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture(autouse=True)

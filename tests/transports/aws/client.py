@@ -9,7 +9,7 @@ from acemq.core.transport import ApplyMode, Settlement, Verb
 from acemq.testing.conformance.timing import Waiter
 from acemq.testing.conformance.workbench import RecordingSink, outgoing
 from acemq.transports.aws import transport
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 SECOND = timedelta(seconds=1)
 QUICK = Backoff(first=SECOND / 20, ceiling=SECOND / 20)

@@ -4,8 +4,8 @@ import logging
 
 import acemq
 from acemq.core.topology import SCHEDULE_QUEUE
+from tests.support.waiting import until
 from tests.transports.aws.stub import refuse
-from tests.waiting import until
 
 
 async def test_an_app_that_may_see_the_control_queue_but_not_read_it_stays_up(stub, client, caplog):

@@ -12,9 +12,9 @@ import trustme
 import acemq
 from acemq import Topology
 from acemq.core.transport import Phase
+from tests.support.waiting import until
 from tests.transports.aws.client import QUICK, SECOND
 from tests.transports.aws.stub import REGION
-from tests.waiting import until
 
 
 @pytest.fixture

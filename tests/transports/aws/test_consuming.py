@@ -8,7 +8,7 @@ import pytest
 import acemq
 from acemq import Ack, CapabilityError, Topology
 from acemq.core.clock import MovableClock
-from tests.waiting import until
+from tests.support.waiting import until
 
 RECEIVE, CHANGE = "ReceiveMessage", "ChangeMessageVisibilityBatch"
 HOUR = timedelta(hours=1)

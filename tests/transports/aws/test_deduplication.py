@@ -4,7 +4,7 @@ import pytest
 
 import acemq
 from acemq import MemoryOutboxStore, PublishInterceptor, RoutingSlip, Topology
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 
 @pytest.fixture(params=["plain", "intercepted"])

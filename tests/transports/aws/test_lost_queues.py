@@ -4,7 +4,7 @@ import pytest
 
 import acemq
 from acemq import Ack, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.full

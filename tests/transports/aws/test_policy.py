@@ -11,8 +11,8 @@ from botocore import xform_name
 
 import acemq
 from acemq import Ack, Topology, TopologyMode
-from tests.snippets import SNIPPETS
-from tests.waiting import until
+from tests.support.snippets import SNIPPETS
+from tests.support.waiting import until
 
 PACKAGE = Path(acemq.__file__).parent
 STATEMENTS = {each["Sid"]: each for each in json.loads((SNIPPETS / "aws/policy.json").read_text())["Statement"]}

@@ -8,9 +8,9 @@ import pytest
 import acemq
 from acemq.core.clock import MovableClock
 from acemq.core.transport import LostBy, SubscriptionPhase, Verb
+from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import fail_entries, lose_answer, refuse
-from tests.waiting import until
 
 RECEIVE, DELETE, CHANGE = "ReceiveMessage", "DeleteMessageBatch", "ChangeMessageVisibilityBatch"
 HOUR = timedelta(hours=1)

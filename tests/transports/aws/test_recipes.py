@@ -8,8 +8,8 @@ from base64 import b64encode
 import pytest
 
 from tests.services.moto import REGION
-from tests.snippets import SNIPPETS
-from tests.waiting import until
+from tests.support.snippets import SNIPPETS
+from tests.support.waiting import until
 
 
 @pytest.fixture

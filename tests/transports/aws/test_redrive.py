@@ -9,9 +9,9 @@ import acemq
 from acemq import Ack, Topology
 from acemq.core import headers as h
 from acemq.core.transport import Verb
+from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, numbered
 from tests.transports.aws.stub import refuse
-from tests.waiting import until
 
 
 def redrive(limit):

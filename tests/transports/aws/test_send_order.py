@@ -7,10 +7,10 @@ import pytest
 
 import acemq
 from acemq import Draft, MemoryOutboxStore, PublishFailedError, PublishRefusedError, Receipt, Topology
+from tests.support.waiting import LIMIT, until
 from tests.transports.aws.client import QUICK, numbered
 from tests.transports.aws.stub import fail_entries, lose_answer
 from tests.transports.aws.stub.faults import AnswerLost
-from tests.waiting import LIMIT, until
 
 SEND = "SendMessageBatch"
 

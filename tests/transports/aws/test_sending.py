@@ -11,10 +11,10 @@ import acemq
 from acemq import CapabilityError, Topology
 from acemq.core.transport import AccessDenied, Blocked, MessageTooLarge
 from acemq.testing.conformance.workbench import outgoing
+from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import edit_answer, fail_entries, lose_answer, refuse, size_of
 from tests.transports.aws.stub.faults import AnswerLost
-from tests.waiting import until
 
 SEND = "SendMessageBatch"
 

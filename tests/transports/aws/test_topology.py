@@ -12,10 +12,10 @@ from acemq.core.topology import Binding
 from acemq.core.transport import ApplyMode, Unbinding
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transports.aws import routes
+from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, client_of
 from tests.transports.aws.stub import ACCOUNT, REGION, after, refuse
 from tests.transports.aws.stub.sns import Topic
-from tests.waiting import until
 
 TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
 QUEUE = f"arn:aws:sqs:{REGION}:{ACCOUNT}:"

@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, To
 from confluent_kafka import admin as kafka
 
 from tests.services.kafka import GUEST
-from tests.waiting import until
+from tests.support.waiting import until
 
 SECONDS = 30
 _ITERATIONS = itertools.count(4_096)

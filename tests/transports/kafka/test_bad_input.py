@@ -29,10 +29,10 @@ from acemq import (
 from acemq.ops.setup.doctor import run_checks
 from acemq.testing.conformance import TcpFaults
 from acemq.transports.kafka import cluster
-from tests.secret import PASSWORD
 from tests.services.kafka import ADMIN, GUEST
+from tests.support.secret import PASSWORD
+from tests.support.waiting import LIMIT, NEVER, until, until_async
 from tests.transports.kafka.client import Inbox, advertised, results
-from tests.waiting import LIMIT, NEVER, until, until_async
 
 pytestmark = pytest.mark.full
 

@@ -8,8 +8,8 @@ import pytest
 
 import acemq
 from acemq import Topology
+from tests.support.waiting import until_async
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until_async
 
 pytestmark = pytest.mark.full
 

@@ -12,8 +12,8 @@ from confluent_kafka.admin import NewTopic
 import acemq
 from acemq import AcemqError
 from tests.services.kafka import ADMIN, PASSWORD, KafkaCluster
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox, OtherProgram, results
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 

@@ -17,8 +17,8 @@ from tests.crash.conftest import workers as workers
 from tests.crash.journey import EXPECTED, FLIGHTS, PATIENCE_SECONDS, journey_on
 from tests.services.kafka import ADMIN
 from tests.stores.places import url_for
+from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram, results
-from tests.waiting import LIMIT, until, until_async
 
 KILLS = 20
 SESSION_SECONDS = 6

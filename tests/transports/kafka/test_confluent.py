@@ -14,7 +14,7 @@ from acemq import App, AvroCodec, Codecs, DecodeError, From, Message, ProtobufCo
 from acemq.codec import Reader
 from tests.codec.avro_schemas import record
 from tests.codec.shop_messages import shop_file
-from tests.waiting import until
+from tests.support.waiting import until
 
 WRITERS = shop_file("Money", "Refunded", "Refunded.Reason", "Refunded.Part", "Placed")
 READERS = shop_file("Placed", "Refunded", "Refunded.Part")

@@ -20,8 +20,8 @@ from acemq import (
     queue_and_id,
     queue_and_inherited_id,
 )
+from tests.support.waiting import until
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until
 
 pytestmark = pytest.mark.full
 

@@ -9,8 +9,8 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from sqlalchemy import select
 
+from tests.support.waiting import until_async
 from tests.transports.kafka.client import OtherProgram
-from tests.waiting import until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

@@ -7,8 +7,8 @@ import acemq
 from acemq import From, PartitionFailure
 from tests.cli.conftest import run as run
 from tests.patterns.held_bank import HeldBank
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

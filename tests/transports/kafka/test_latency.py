@@ -6,8 +6,8 @@ from confluent_kafka import Consumer
 import acemq
 from acemq import Topology
 from acemq.transports.kafka import fetcher, member
+from tests.support.waiting import until
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until
 
 pytestmark = pytest.mark.full
 

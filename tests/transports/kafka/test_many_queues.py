@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 import acemq
+from tests.support.waiting import LIMIT, until
 from tests.transports.kafka.many_queues import Service, names_of, topology_of
-from tests.waiting import LIMIT, until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1_200)]
 

@@ -8,8 +8,8 @@ import pytest
 
 from acemq import Ack, App, From, Message, Topology, UnitOfWork
 from tests.services.kafka import Kafka, MirrorMaker
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import OtherProgram
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 

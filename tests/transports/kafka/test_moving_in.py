@@ -7,8 +7,8 @@ import pytest
 from acemq import Ack, App, CapabilityError, ConnectionFailedError, From, Topology, TopologyError, connect
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

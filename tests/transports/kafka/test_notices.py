@@ -5,7 +5,7 @@ import json
 import pytest
 
 from acemq import Ack, App, From, Message, Topology, UnitOfWork, one_of
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.full
 

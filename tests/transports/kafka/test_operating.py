@@ -9,7 +9,7 @@ from tests.cli.expecting import expect
 from tests.control.ledger import PARTITION, Ledger
 from tests.deck.confirming import confirm
 from tests.deck.shop import Shop, Visitor
-from tests.waiting import until
+from tests.support.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

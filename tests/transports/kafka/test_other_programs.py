@@ -27,8 +27,8 @@ from acemq import (
     one_of,
 )
 from acemq.testing.conformance import TcpFaults
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import SECONDS, Inbox, OtherProgram, advertised
-from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 

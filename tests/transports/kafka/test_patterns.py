@@ -12,8 +12,8 @@ from acemq import Ack, App, CapabilityError, From, Message, RetryPolicy, Routes,
 from acemq.app.app import program_of
 from acemq.transports.kafka.reader import COMMIT_SECONDS
 from tests.examples.flights_demo import ALL_FLIGHTS, FIRST_150, KILL, expect, run
+from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.kafka.client import Inbox
-from tests.waiting import LIMIT, until, until_async
 
 
 @pytest.mark.full

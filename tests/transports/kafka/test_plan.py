@@ -12,8 +12,8 @@ import acemq
 from acemq import Ack, App, AuthenticationError, From, Message, RetryPolicy, Routes, Topology
 from tests.cli.conftest import run as run
 from tests.services.kafka import GUEST, NEIGHBOUR
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import OtherProgram
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(300)]
 

@@ -11,8 +11,8 @@ from acemq import App, Routes, Topology
 from acemq.engine.connection import unread_commands
 from tests.cli.conftest import run as run
 from tests.services.kafka import GUEST
+from tests.support.waiting import until
 from tests.transports.kafka.client import OtherProgram
-from tests.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

@@ -4,8 +4,8 @@ import pytest
 
 import acemq
 from acemq import PublishRefusedError, Topology
+from tests.support.waiting import until_async
 from tests.transports.kafka.client import Inbox
-from tests.waiting import until_async
 
 pytestmark = pytest.mark.full
 

@@ -10,9 +10,9 @@ from acemq import Topology
 from acemq.engine.connection import runtime_of
 from acemq.transports.kafka import commits, fetcher
 from tests.services.kafka import GUEST
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox
 from tests.transports.kafka.many_queues import names_of, topology_of
-from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 

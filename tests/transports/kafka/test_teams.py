@@ -5,8 +5,8 @@ import pytest
 import acemq
 from acemq import App, DriftError, Topology, TopologyError, TopologyMode, UnroutableError
 from tests.services.kafka import ADMIN, GUEST, NEIGHBOUR
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox, OtherProgram
-from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 

@@ -11,9 +11,9 @@ from acemq import AcemqError, App, CapabilityError, ConfigurationError, From, Me
 from acemq.transports.kafka import transport
 from acemq.transports.kafka.admin import Commit
 from acemq.transports.kafka.progress import MAX_NOTE_BYTES, FeedProgress, is_for_deleted_topic
-from tests.secret import PASSWORD
 from tests.services import free_ports
-from tests.waiting import until
+from tests.support.secret import PASSWORD
+from tests.support.waiting import until
 
 
 def test_a_url_names_several_nodes_and_settings_of_the_client():

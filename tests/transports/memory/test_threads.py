@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Delivery, Settled, Settlement, Transport, Verb
 from acemq.transports.memory import transport
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
 from tests.transports.memory.client import SECOND, CallingSink, outgoing
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 COUNT = 2000
 

@@ -13,8 +13,8 @@ from acemq.testing.conformance import Impossible, TcpFaults, Timing, TransportCo
 from acemq.transports.rabbitmq import transport
 from tests.conftest import StartRabbitMQ
 from tests.foreign.client import Foreign
-from tests.secret import PASSWORD
 from tests.services import RabbitMQ
+from tests.support.secret import PASSWORD
 
 HEARTBEAT = 2
 """Seconds; a link is given up after two of them without a byte."""

@@ -7,8 +7,8 @@ import pytest
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Phase, Transport
 from acemq.transports.rabbitmq import transport
-from tests.leftovers import nothing_left_behind as nothing_left_behind
-from tests.waiting import LIMIT
+from tests.support.leftovers import nothing_left_behind as nothing_left_behind
+from tests.support.waiting import LIMIT
 
 type OpenTransport = Callable[..., Awaitable[Transport]]
 type Declare = Callable[..., Awaitable[str]]

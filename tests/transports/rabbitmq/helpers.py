@@ -20,7 +20,7 @@ from acemq.core.transport import (
     Verb,
 )
 from tests.services import RabbitMQ
-from tests.waiting import LIMIT, LIMIT_SECONDS
+from tests.support.waiting import LIMIT, LIMIT_SECONDS
 
 _numbers = itertools.count(1)
 

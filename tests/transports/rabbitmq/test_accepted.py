@@ -6,9 +6,9 @@ import pytest
 
 import acemq
 from acemq import Message, Topology
-from tests.proxy import Proxy
 from tests.services import RabbitMQ
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 LAST = -1
 MANY = 100

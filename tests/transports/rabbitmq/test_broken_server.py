@@ -13,9 +13,9 @@ from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, NotConnected, Phase, SubscriptionPhase, Transport
 from acemq.errors import TopologyError
 from acemq.transports.rabbitmq import publisher, transport
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
 from tests.transports.rabbitmq.fake_broker import FakeBroker
 from tests.transports.rabbitmq.helpers import Recorder, until
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 QUICK = Backoff(first=timedelta(milliseconds=10), ceiling=timedelta(milliseconds=50))
 

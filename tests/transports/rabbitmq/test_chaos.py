@@ -10,10 +10,10 @@ import pytest
 
 from acemq.core.retry import Backoff
 from acemq.core.transport import Delivery, Phase, Published, Settled, Settlement, Transport, Verb
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, drain, outgoing, until
-from tests.waiting import LIMIT, LIMIT_SECONDS
 
 FOR = 12.0
 """Seconds."""

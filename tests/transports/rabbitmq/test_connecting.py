@@ -30,11 +30,11 @@ from acemq.core.transport import (
 from acemq.errors import ClosedError
 from acemq.transports.rabbitmq import reconnector, transport
 from acemq.transports.rabbitmq.connection import AmqpConnection
-from tests.proxy import Proxy
 from tests.services import RabbitMQ, free_ports
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, fill, outgoing, send, settle, until
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 SECRET = "s3cret/@:#?%"
 NO_HEARTBEAT = f"heartbeat={NEVER.seconds}"

@@ -8,8 +8,8 @@ import pytest
 
 import acemq
 from acemq import AceMQ, CapabilityError, Message, Topology
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from acemq.core.topology import Topology
 from acemq.core.transport import AccessDenied, ApplyMode, StreamLock, SubscriptionPhase, TimedOut
 from acemq.transports.rabbitmq import exclusive, methods, subscription
 from acemq.transports.rabbitmq.connection import AmqpConnection
+from tests.support.waiting import until, until_async
 from tests.transports.rabbitmq.helpers import Recorder, fill
-from tests.waiting import until, until_async
 
 
 @pytest.fixture

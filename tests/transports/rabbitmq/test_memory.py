@@ -15,7 +15,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Consumer, Message
 from acemq.core.transport import Published
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import outgoing, send, until, until_depth
 

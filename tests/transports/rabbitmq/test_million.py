@@ -26,7 +26,7 @@ from acemq.core.transport import (
     Transport,
     Verb,
 )
-from tests.proxy import WAYS, Proxy
+from tests.support.proxy import WAYS, Proxy
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, outgoing, send, until, until_depth
 

@@ -9,7 +9,7 @@ import pytest
 import acemq
 from acemq import TopologyMode
 from acemq.transports.rabbitmq import methods, quorum
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 COUNT = 600
 

@@ -24,11 +24,11 @@ from acemq.core.transport import (
     TimedOut,
     Unroutable,
 )
-from tests.proxy import Proxy
 from tests.services import RabbitMQ
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, at_once
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import drain, outgoing, send, until, until_depth
-from tests.waiting import LIMIT, LIMIT_SECONDS, at_once
 
 
 async def test_of_200_concurrent_publishes_exactly_the_unroutable_ones_are_told(

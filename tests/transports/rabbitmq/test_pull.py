@@ -11,11 +11,11 @@ import pytest
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Delivery, NotConnected, Phase, QueueMissing, Settled, Verb
 from acemq.transports.rabbitmq import pull
-from tests.proxy import Proxy
 from tests.services import RabbitMQ
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import drain, fill, outgoing, send, settle, until, until_depth
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 
 def seconds(number: float) -> timedelta:

@@ -14,7 +14,7 @@ from acemq.errors import BatchPublishError, MessageTooLargeError, PublishRefused
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ
 from tests.stores.places import place_at
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = pytest.mark.timeout(120)
 LARGEST = 10_000

@@ -4,7 +4,7 @@ import pytest
 
 import acemq
 from acemq import Ack, DriftError, Topology
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 pytestmark = pytest.mark.full
 

@@ -7,7 +7,7 @@ import pytest
 import acemq
 from acemq import FatalError
 from acemq.transports.rabbitmq import quorum
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 async def refuse(number: int):

@@ -32,11 +32,11 @@ from acemq.transports.rabbitmq import subscription as subscription_module
 from acemq.transports.rabbitmq.exclusive import ExclusiveLock
 from acemq.transports.rabbitmq.port import RabbitMQTransport
 from tests.conftest import StartRabbitMQ
-from tests.proxy import Proxy
 from tests.services import RIPE, RabbitMQ
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, drain, fill, outgoing, send, settle, until, until_depth
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 ACTIVE, RECOVERING = SubscriptionPhase.ACTIVE, SubscriptionPhase.RECOVERING
 

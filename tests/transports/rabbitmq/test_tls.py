@@ -19,7 +19,7 @@ from acemq.core.security import ALLOW_DEVELOPMENT, DEVELOPMENT
 from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ, free_ports
-from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, until
+from tests.support.waiting import LIMIT_SECONDS, NEVER, QUICK, until
 
 
 class Secured:

@@ -8,8 +8,8 @@ from acemq import Topology
 from acemq.core.transport import SubscriptionPhase
 from acemq.transports.rabbitmq import availability
 from tests.engine.also_on_redis import url as url
+from tests.support.waiting import until
 from tests.transports.rabbitmq.fake_broker import FakeBroker
-from tests.waiting import until
 
 PASSIVE = "Queue.Declare, passive"
 TEXTS = {

@@ -11,7 +11,7 @@ from acemq import Topology
 from acemq.core.transport import ROUTED, ApplyMode, Settlement, Verb
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import outgoing
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 SECOND = timedelta(seconds=1)
 IS_FULL_SCALE = bool(os.environ.get("ACEMQ_FULL_SCALE"))

@@ -3,10 +3,10 @@ from contextlib import AsyncExitStack
 import pytest
 
 from acemq.transports.redis import transport
-from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
+from tests.support.proxy import Proxy
+from tests.support.waiting import LIMIT, QUICK
 from tests.transports.redis.client import SECOND, Client
-from tests.waiting import LIMIT, QUICK
 
 
 @pytest.fixture

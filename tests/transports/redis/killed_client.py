@@ -12,8 +12,8 @@ import sys
 from acemq._drivers.redis import RedisConnection
 from acemq.core.transport import Verb
 from acemq.transports.redis import transport
+from tests.support.waiting import LIMIT
 from tests.transports.redis.client import SECOND, Client
-from tests.waiting import LIMIT
 
 
 async def work(url, run):

@@ -10,7 +10,7 @@ from acemq import ConfigurationError, RedisIdempotencyStore, RedisPayloadStore, 
 from acemq.jobs import Jobs
 from tests.services.redis import RedisCluster
 from tests.services.server import LOOPBACK
-from tests.waiting import until
+from tests.support.waiting import until
 
 users = pytest.mark.parametrize("user", [acemq.connect, Jobs, RedisIdempotencyStore, RedisPayloadStore])
 

@@ -20,8 +20,8 @@ from acemq.errors import (
 )
 from acemq.testing.conformance.workbench import outgoing
 from tests.services.server import LOOPBACK
+from tests.support.waiting import LIMIT_SECONDS, NEVER, at_once, refused_at_once, until
 from tests.transports.redis.client import SECOND, key, numbered
-from tests.waiting import LIMIT_SECONDS, NEVER, at_once, refused_at_once, until
 
 RIGHTS = ["~acemq:*", "+@read", "+@write", "+@scripting", "+@connection", "-@dangerous", "+info", "+time"]
 

@@ -14,7 +14,7 @@ from acemq.core.transport import AccessDenied
 from acemq.jobs import Jobs
 from acemq.ops.setup.doctor import run_checks
 from tests.services.server import LOOPBACK
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 pytestmark = pytest.mark.services
 

@@ -9,6 +9,7 @@ import pytest
 
 from acemq.core.transport import Verb
 from acemq.transports.redis.reconnector import RedisReconnector
+from tests.support.waiting import until
 from tests.transports.redis.client import (
     IS_FULL_SCALE,
     SECOND,
@@ -21,7 +22,6 @@ from tests.transports.redis.client import (
     scripts,
     until_waiting,
 )
-from tests.waiting import until
 
 BACKLOG = 1_000_000 if IS_FULL_SCALE else 100_000
 

@@ -12,8 +12,8 @@ from tests.jobs.cluster import ProgramsOnRedis
 from tests.jobs.program import times
 from tests.services import RedisCluster, RedisServer
 from tests.services.server import LOOPBACK
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, bodies, key, numbered
-from tests.waiting import until
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 import acemq
 from tests.services import RedisCluster
 from tests.stores.relaying import record
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(180), pytest.mark.filterwarnings("ignore:MemoryOutboxStore")]
 

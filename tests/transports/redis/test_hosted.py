@@ -11,8 +11,8 @@ from acemq import Ack, BlockedError, Topology, WhenBlocked
 from acemq._drivers.redis import server as redis_checks
 from acemq.core.transport import AccessDenied, Blocked, Published, TimedOut
 from acemq.transports.redis import attempts, blocks, scripts
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, calls, key, numbered
-from tests.waiting import until
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ import pytest
 from acemq import Topology
 from acemq.core.transport import ApplyMode
 from acemq.transports.redis import cleanup
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, calls, key, numbered, scripts, until_waiting
-from tests.waiting import until
 
 EXPIRING = "acemq:t:{topology}:expiring"
 

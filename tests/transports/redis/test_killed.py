@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from acemq.core.transport import ROUTED, Published, Settled, Verb
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, assert_drained, bodies, key, numbered
-from tests.waiting import until
 
 
 @pytest.mark.full

@@ -4,7 +4,7 @@ import pytest
 
 import acemq
 from acemq import CapabilityError, ConfigurationError, Topology
-from tests.waiting import refused_at_once
+from tests.support.waiting import refused_at_once
 
 
 async def test_wrong_priority_is_refused_before_the_first_byte(redis_server, proxy):

@@ -11,8 +11,8 @@ from acemq._drivers.redis.address import RedisNode
 from acemq.connection import runtime_of
 from acemq.core.transport import Settled
 from tests.services.server import LOOPBACK
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, Client
-from tests.waiting import until
 
 
 @pytest.mark.full

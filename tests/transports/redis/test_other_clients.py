@@ -13,10 +13,10 @@ from acemq import RedisIdempotencyStore
 from acemq.core.transport import NotConnected, TransportError
 from acemq.errors import AuthenticationError, ConfigurationError, StoreUnavailableError
 from acemq.jobs import Jobs
-from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 from tests.transports.redis.client import key
-from tests.waiting import until
 
 
 @pytest.mark.parametrize("use", [acemq.connect, Jobs])

@@ -4,9 +4,9 @@ import pytest
 
 from acemq.core.transport import Settled
 from acemq.transports.redis import fetch, settle
-from tests.cut_off import check_starts_nothing_when_cut_off
+from tests.support.cut_off import check_starts_nothing_when_cut_off
+from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, census, numbered
-from tests.waiting import until
 
 
 @pytest.fixture

@@ -12,6 +12,7 @@ import pytest
 
 from acemq.transports.redis.fetch import MAX_WAIT_SECONDS
 from tests.crash.conftest import workers as workers
+from tests.support.waiting import until
 from tests.transports.redis.client import (
     IS_FULL_SCALE,
     SECOND,
@@ -26,7 +27,6 @@ from tests.transports.redis.client import (
     until_waiting,
 )
 from tests.transports.redis.worker import Plan
-from tests.waiting import until
 
 pytestmark = pytest.mark.full
 

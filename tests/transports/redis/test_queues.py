@@ -11,6 +11,7 @@ import acemq
 from acemq.core.clock import SYSTEM
 from acemq.core.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
 from acemq.transports.redis import cleanup, fetch, subscription
+from tests.support.waiting import LIMIT_SECONDS, NEVER, until
 from tests.transports.redis.client import (
     SECOND,
     assert_drained,
@@ -20,7 +21,6 @@ from tests.transports.redis.client import (
     numbered,
     until_waiting,
 )
-from tests.waiting import LIMIT_SECONDS, NEVER, until
 
 
 class WrongClock(type(SYSTEM)):

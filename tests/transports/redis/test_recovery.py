@@ -10,6 +10,7 @@ from acemq import Topology
 from acemq._drivers.redis import RedisClient, connection, parse
 from acemq.core.transport import ROUTED, AccessDenied, ApplyMode, Phase, Published, Settled, SubscriptionPhase, Verb
 from acemq.transports.redis import cleanup, fetch, transport
+from tests.support.waiting import until
 from tests.transports.redis.client import (
     LIMIT,
     SECOND,
@@ -22,7 +23,6 @@ from tests.transports.redis.client import (
     numbered,
     until_waiting,
 )
-from tests.waiting import until
 
 
 async def reconnected(client, fault):

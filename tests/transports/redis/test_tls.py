@@ -12,8 +12,8 @@ from acemq.jobs import Jobs
 from tests.jobs.cluster import end_of
 from tests.services import RedisCluster, RedisSentinels
 from tests.services.server import LOOPBACK
+from tests.support.waiting import QUICK, until
 from tests.transports.redis.client import LIMIT
-from tests.waiting import QUICK, until
 
 pytestmark = pytest.mark.services
 

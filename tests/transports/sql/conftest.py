@@ -9,7 +9,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Topology
-from tests.proxy import Proxy
+from tests.support.proxy import Proxy
 
 EVERY = ("sqlite", "postgresql", "mariadb")
 

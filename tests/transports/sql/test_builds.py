@@ -6,8 +6,8 @@ from datetime import timedelta
 import acemq
 from acemq.transports.sql import subscription
 from tests.patterns.pipeline.old_build import old_step
+from tests.support.waiting import until
 from tests.transports.sql.parts import parts_of
-from tests.waiting import until
 
 
 async def test_the_consumer_wakes_only_after_the_head_start(postgres_url, monkeypatch):

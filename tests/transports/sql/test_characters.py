@@ -23,9 +23,9 @@ from acemq import (
     RetryPolicy,
     Topology,
 )
+from tests.support.waiting import until, until_async
 from tests.transports.sql.conftest import url_in
 from tests.transports.sql.engines import engine_for
-from tests.waiting import until, until_async
 
 HARD = "5 € für 😀\0"
 ENCODINGS = ("UTF8", "LATIN1", "SQL_ASCII")

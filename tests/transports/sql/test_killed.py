@@ -19,9 +19,9 @@ import acemq
 from acemq import AceMQ, Backoff, Message, PublishError, Topology
 from acemq.testing.conformance import TcpFaults
 from tests.services import Database, MariaDB, PostgreSQL
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 from tests.transports.sql.consumer_process import POINTS, PREFETCH
 from tests.transports.sql.consumer_processes import Record, Worker, discarded
-from tests.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = pytest.mark.timeout(240)
 

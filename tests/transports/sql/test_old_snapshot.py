@@ -9,11 +9,11 @@ import acemq
 from acemq import Message, Topology
 from acemq._drivers.sql import looks
 from acemq.transports.sql import fetch, floors
+from tests.support.waiting import until, until_async
 from tests.transports.sql.bulk_rows import analyze_idle, fill
 from tests.transports.sql.engines import engine_for
 from tests.transports.sql.parts import parts_of
 from tests.transports.sql.replayed import most_entries_read, noting_statements
-from tests.waiting import until, until_async
 
 pytestmark = pytest.mark.full
 HOUR = 3_600

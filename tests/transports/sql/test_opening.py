@@ -18,9 +18,9 @@ from acemq.core.transport import ServerTooOld
 from acemq.transports.sql import schema
 from acemq.transports.sql.database import ServerDatabase
 from tests.services import PostgreSQL
+from tests.support.waiting import LIMIT, until
 from tests.transports.sql.engines import engine_for
 from tests.transports.sql.parts import parts_of
-from tests.waiting import LIMIT, until
 
 
 async def run(url: str, *statements: str) -> None:

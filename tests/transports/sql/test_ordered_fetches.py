@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import Engine, event
 
 import acemq
-from tests.waiting import until
+from tests.support.waiting import until
 
 FETCH = "SELECT 1 FROM acemq_exclusive WHERE queue_id = 1 AND holder"
 """Each fetch first checks that the process still owns the partition."""

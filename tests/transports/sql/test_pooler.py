@@ -6,7 +6,7 @@ import pytest
 
 import acemq
 from acemq import Message, Topology
-from tests.waiting import until
+from tests.support.waiting import until
 
 
 @pytest.mark.full

@@ -11,9 +11,9 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Message, PublishRefusedError, Topology
+from tests.support.waiting import until
 from tests.transports.sql.conftest import url_in
 from tests.transports.sql.raw_connections import DATABASE_OF, Handle, dial
-from tests.waiting import until
 
 
 @pytest.fixture(params=DATABASE_OF)

@@ -12,8 +12,8 @@ from acemq import AceMQ, ConnectionFailedError, DbIdempotencyStore, Message, Pub
 from acemq.core.transport import Phase
 from tests.services import MariaDB, PostgreSQL
 from tests.services.databases import with_login
+from tests.support.waiting import QUICK, until, until_async
 from tests.transports.sql.engines import engine_for
-from tests.waiting import QUICK, until, until_async
 
 
 async def is_sent(mq: AceMQ, payload: int) -> bool:

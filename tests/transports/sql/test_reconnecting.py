@@ -11,10 +11,10 @@ import acemq
 from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.transports.sql import transport
 from acemq.transports.sql.database import ServerDatabase
-from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 from tests.transports.sql.parts import parts_of
-from tests.waiting import until
 
 
 def ask(connection):

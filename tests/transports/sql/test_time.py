@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 import acemq
 from acemq import AceMQ, Message, Topology
 from acemq.core.clock import SystemClock
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 MICROSECONDS = 1_000_000
 SLACK = 0.5

@@ -20,7 +20,7 @@ from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
-from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
 
 USER = Credentials("secured", "hush")
 """Whom the server lets in over TLS only."""

@@ -12,8 +12,8 @@ from sqlalchemy.orm import Session
 
 import acemq
 from acemq import AceMQ, CapabilityError, Message, PublishRefusedError, Topology
+from tests.support.waiting import LIMIT_SECONDS, until
 from tests.transports.sql.engines import database_of, engine_for
-from tests.waiting import LIMIT_SECONDS, until
 
 _SYNC = {
     "sqlite": "sqlite",

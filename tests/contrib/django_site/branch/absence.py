@@ -9,8 +9,8 @@ from django.db.models.signals import post_save
 from acemq import App, RetryPolicy, Topology
 from acemq.app import outages
 from acemq.core.ack import UNCLAIMED
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 QUEUES = ("plain", "async")
 app = App(database=connection, retry=RetryPolicy.none())

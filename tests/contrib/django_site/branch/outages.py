@@ -7,8 +7,8 @@ from django.db import connection
 
 from acemq import RetryPolicy, Topology
 from branch.messages import app, commits, endings
-from tests.proxy import Proxy
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 
 def end_connection():

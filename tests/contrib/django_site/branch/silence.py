@@ -10,8 +10,8 @@ from django.db import OperationalError, connection
 from acemq import App, RetryPolicy, Topology
 from acemq._drivers.sql.watch import thread
 from acemq.contrib.django.watch import CONNECT_TIMEOUT_SECONDS
-from tests.proxy import Proxy
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 app = App(database=connection, retry=RetryPolicy.none())
 app.declare(Topology().queue("fees", dead_letter=True))

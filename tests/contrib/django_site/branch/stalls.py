@@ -10,8 +10,8 @@ from acemq import App, RetryPolicy, Topology
 from acemq._drivers import sockets
 from acemq._drivers.django import watches
 from acemq._drivers.sql.watch import connections, inspector, thread
-from tests.proxy import Proxy
-from tests.waiting import until
+from tests.support.proxy import Proxy
+from tests.support.waiting import until
 
 app = App(database=connection, retry=RetryPolicy.fixed(5, 0.01))
 app.declare(Topology().queue("fees", dead_letter=True))

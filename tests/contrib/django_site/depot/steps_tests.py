@@ -7,7 +7,7 @@ from acemq.contrib.django.testing import TaskHarness
 from acemq.jobs import BlockingJobs, Place
 from depot import steps
 from depot.models import labels
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 
 def check(run):

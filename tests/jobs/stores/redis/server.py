@@ -1,7 +1,7 @@
 """The job store as its Redis server sees it."""
 
 from acemq import StoreUnavailableError
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 PREFIX = "{acemq:jobs}:"
 RIGHTS = "+eval +evalsha +info +ping +time +get +mget +mset +unlink +@sortedset +publish +subscribe"

@@ -11,7 +11,7 @@ from tests.jobs.cluster import ProgramsOnRedis, end_of, state_of
 from tests.jobs.program import IN_AN_HOUR, SHORT_LEASES, times
 from tests.jobs.stores.redis.server import until_up
 from tests.services import RedisCluster
-from tests.waiting import until
+from tests.support.waiting import until
 
 ONLY_NOTIFICATIONS = times(poll=600)
 CHANNEL = "{acemq:jobs}:notify:0"

@@ -7,7 +7,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.values.schedules import ScheduleChange
 from tests.jobs.program import times
 from tests.jobs.stores.redis.server import until_up
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 @pytest.mark.short(1)

@@ -12,8 +12,8 @@ import acemq
 from acemq import DbJobStore
 from acemq.testing.conformance import Impossible, JobStoreConformance, TcpFaults
 from tests.jobs.databases import UNPREPARED, async_engine, changed, execute, sync_engine
-from tests.pooler import pooler_of
 from tests.services import MariaDB
+from tests.support.pooler import pooler_of
 
 
 class OnDatabase(JobStoreConformance):

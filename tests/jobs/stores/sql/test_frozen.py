@@ -10,8 +10,8 @@ from acemq.errors import StoreUnavailableError
 from acemq.jobs.values import JobState, Succeed
 from acemq.testing.conformance.jobs.bench import HOUR
 from tests.jobs.databases import async_engine, changed, execute
-from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.support.proxy import Proxy
+from tests.support.waiting import until, until_async
 
 UNLOCKED = "SELECT id FROM acemq_jobs FOR UPDATE SKIP LOCKED"
 

@@ -9,7 +9,7 @@ from acemq.jobs import Dedupe, Until
 from acemq.jobs.values import Heartbeat
 from acemq.testing.conformance.jobs.bench import HEARTBEAT_TIMEOUT, SECOND
 from tests.jobs.databases import async_engine
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from acemq import DbJobStore
 from acemq.jobs import Dedupe, JobContext, Jobs, Until
 from tests.jobs.databases import async_engine, new_database
-from tests.waiting import LIMIT, until, until_async
+from tests.support.waiting import LIMIT, until, until_async
 
 
 @pytest.fixture(params=["postgresql", "mariadb"])

@@ -16,7 +16,7 @@ from acemq.testing.conformance.jobs.dependencies import states
 from acemq.testing.conformance.jobs.locks import work_off
 from tests.jobs.cluster import SERVERS, on
 from tests.jobs.databases import async_engine, execute
-from tests.waiting import until_async
+from tests.support.waiting import until_async
 
 STEPS = int(os.environ.get("ACEMQ_ORDER_STEPS", "200"))
 

@@ -17,7 +17,7 @@ from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.values import Dedupe, EncodedResult, KeptResult, Succeed, Until
 from acemq.testing.conformance.jobs.bench import HOUR, SECOND
 from tests.jobs.databases import UNPREPARED, changed, execute, sync_engine
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 SETTINGS = """SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings
 WHERE name IN ('enable_seqscan', 'enable_bitmapscan', 'plan_cache_mode', 'idle_in_transaction_session_timeout')"""

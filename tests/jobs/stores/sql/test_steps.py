@@ -24,7 +24,7 @@ from acemq.jobs.values import (
     Until,
 )
 from tests.jobs.databases import async_engine, changed, execute, new_database
-from tests.waiting import LIMIT_SECONDS, until, until_async
+from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 LEASE = timedelta(minutes=10)
 on_postgresql = pytest.mark.parametrize("url", ["postgresql", "postgresql+psycopg"], indirect=True)

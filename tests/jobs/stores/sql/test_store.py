@@ -22,7 +22,7 @@ from acemq.jobs.values import Dedupe, JobState, Until
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE
 from acemq.testing.conformance.jobs.schedule_steps import SCHEDULE
 from tests.jobs.databases import DATABASES, changed, execute, new_database, sync_engine
-from tests.waiting import until, until_async
+from tests.support.waiting import until, until_async
 
 
 def on(*databases):

@@ -6,7 +6,7 @@ from threading import Barrier
 from types import SimpleNamespace
 
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 
 def transaction(answer):

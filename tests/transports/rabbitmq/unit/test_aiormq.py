@@ -23,8 +23,8 @@ from acemq.core.topology import Declaration
 from acemq.core.transport import NotConnected, TransportError
 from acemq.transports.rabbitmq import methods
 from acemq.transports.rabbitmq.connection import call_aiormq
+from tests.support.waiting import LIMIT, until
 from tests.transports.rabbitmq.fake_broker import FakeBroker
-from tests.waiting import LIMIT, until
 
 FOLDER = Path(inspect.getfile(acemq.transports.rabbitmq)).parent
 

@@ -13,7 +13,7 @@ from acemq.core.transport import NotConnected
 from acemq.errors import SecurityError
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.authentication import Authenticator
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 
 class Vault:

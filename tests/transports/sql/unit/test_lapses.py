@@ -9,7 +9,7 @@ from acemq.core.clock import MovableClock
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Delivery, LostBy, Outgoing, SubscriptionState
 from acemq.transports.sql import transport
-from tests.waiting import LIMIT, until
+from tests.support.waiting import LIMIT, until
 
 
 class Told:

@@ -10,7 +10,7 @@ from acemq.core.clock import MovableClock
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, NotConnected, Outgoing, Settled, Settlement, Verb
 from acemq.transports.sql import transport
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 
 @pytest.mark.parametrize(("later", "answer"), [(0, Settled.DONE), (31, Settled.STALE)])

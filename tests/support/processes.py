@@ -6,7 +6,7 @@ from functools import cache
 
 import psutil
 
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 
 @cache

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 
 class CannotBeHad(Exception):
-    """A server, a program or a right is not available on this machine. `tests/skips.py` skips the test that needs it.
+    """A server, a program or a right is not available on this machine. `skips.py` skips the test that needs it.
 
     `packages`: those of Debian that would provide it.
     """

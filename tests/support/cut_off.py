@@ -4,7 +4,7 @@ import asyncio
 
 import acemq
 from acemq import Topology
-from tests.waiting import QUICK, until
+from tests.support.waiting import QUICK, until
 
 
 async def check_starts_nothing_when_cut_off(direct_url, proxied_url, proxy, *, is_silent):

@@ -6,7 +6,7 @@ import pytest
 
 from acemq.core import lease_standby
 from acemq.core.clock import MovableClock, SystemClock
-from tests.waiting import LIMIT_SECONDS, until
+from tests.support.waiting import LIMIT_SECONDS, until
 
 STEP_SECONDS = 5
 READS_PER_STEP = 20

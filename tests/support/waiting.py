@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import Backoff
-from tests.virtual_time import is_virtual
+from tests.support.virtual_time import is_virtual
 
 LIMIT_SECONDS = 30
 LIMIT = timedelta(seconds=LIMIT_SECONDS)

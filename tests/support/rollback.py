@@ -12,8 +12,8 @@ import asyncio
 import time
 from collections import defaultdict
 
-from tests.bad_day import Figure
-from tests.builds import IN_ORDER, Build, key_of
+from tests.support.bad_day import Figure
+from tests.support.builds import IN_ORDER, Build, key_of
 
 ALONE_SECONDS = 60
 PATIENCE_SECONDS = 120

@@ -9,7 +9,7 @@ from collections.abc import Generator
 
 import pytest
 
-from tests.lacking import CannotBeHad
+from tests.support.lacking import CannotBeHad
 
 _PACKAGES = "lacking packages"
 """A property of a report, which xdist sends on to the process that prints."""

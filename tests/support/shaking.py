@@ -16,7 +16,7 @@ import pytest
 
 from acemq._util.aio import thread_pool
 from acemq.jobs.worker.handling import threads as job_threads
-from tests.virtual_time import is_virtual
+from tests.support.virtual_time import is_virtual
 
 THREAD_PAUSE_SECONDS = (0.01, 0.06)
 LOOP_PAUSE_SECONDS = (0.1, 0.3)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-SNIPPETS = Path(__file__).parents[1] / "docs" / "snippets"
+SNIPPETS = Path(__file__).parents[2] / "docs" / "snippets"
 
 
 @pytest.fixture

@@ -1,7 +1,7 @@
-"""Refuses short limits on real time in tests: `python -m tests.time_limits [PATH…]`. `make check` runs it.
+"""Refuses short limits on real time in tests: `python -m tests.support.time_limits [PATH…]`. `make check` runs it.
 
 It finds a measured time that is compared with an upper bound, and a wait whose limit is a number below the one of
-`tests/waiting.py`. Both are allowed with the marker `virtual_time`, and under `if is_virtual():`.
+`tests/support/waiting.py`. Both are allowed with the marker `virtual_time`, and under `if is_virtual():`.
 """
 
 import ast
@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.waiting import LIMIT_SECONDS
+from tests.support.waiting import LIMIT_SECONDS
 
 CLOCK = re.compile(r"\b(monotonic|perf_counter|time\.time|loop(\(\))?\.time)\(\)")
 MOVED_BY_THE_TEST = re.compile(r"clock\.monotonic\(\)")

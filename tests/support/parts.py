@@ -1,4 +1,4 @@
-"""The parts of `make test-full`. `python -m tests.parts` prints their names."""
+"""The parts of `make test-full`. `python -m tests.support.parts` prints their names."""
 
 PARTS = {
     "engine": ("tests/core/", "tests/codec/", "tests/engine/", "tests/combinations/", "tests/wire/", "tests/foreign/"),

@@ -3,7 +3,7 @@
 from acemq import Topology
 from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
-from tests.waiting import LIMIT
+from tests.support.waiting import LIMIT
 
 TOPOLOGY = Topology().queue("charges", dead_letter=True)
 REASON = "the failure was announced to declines, and that notice may have cancelled the work"

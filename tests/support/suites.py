@@ -8,9 +8,9 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from tests.parts import PARTS, part_of
+from tests.support.parts import PARTS, part_of
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 _SERVER_OR_DRIVER = re.compile(
     r"^memory$|rabbit|postgres|psycopg|asyncpg|mariadb|mysql|asyncmy|sqlite|redis|kafka", re.IGNORECASE
 )
@@ -54,7 +54,7 @@ def _needs_server(case: pytest.Item) -> bool:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--short", action="store_true", help="run the tests of `make test`")
-    parser.addoption("--part", choices=PARTS, help="run this part of tests/parts.py")
+    parser.addoption("--part", choices=PARTS, help="run this part of tests/support/parts.py")
 
 
 def pytest_configure(config: pytest.Config) -> None:

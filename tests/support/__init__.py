@@ -1,0 +1,1 @@
+"""Helpers, fixtures and plugins that the tests of several folders share."""
