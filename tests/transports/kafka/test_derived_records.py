@@ -1,5 +1,6 @@
 """Records that another team's stream processor has made from those of acemq, whose headers it has passed on."""
 
+import asyncio
 from dataclasses import dataclass
 
 import pytest
@@ -20,7 +21,7 @@ from acemq import (
     queue_and_id,
     queue_and_inherited_id,
 )
-from tests.support.waiting import until
+from tests.support.waiting import until, until_async
 from tests.transports.kafka.client import Inbox
 
 pytestmark = pytest.mark.full
@@ -93,7 +94,8 @@ async def test_copies_keep_the_inherited_id_and_new_messages_do_not(url, other, 
     await app.create_tables()
     async with app.lifespan():
         await derive("payments", [("p-1", ["5"])])
-        await until(lambda: other.read("payments.dlq") and other.read("failures"))
+        # A read on the event loop would leave the relay only a few turns between two looks.
+        await until_async(lambda: asyncio.to_thread(lambda: other.read("payments.dlq") and other.read("failures")))
     assert [queue_and_inherited_id(each) for each in seen] == ["payments:p-1"] * 2
     assert dict(other.read("payments.dlq")[0].headers())[DERIVED_FROM] == b"p-1"
     assert [DERIVED_FROM in dict(each.headers()) for each in other.read("onward") + other.read("failures")] == [
