@@ -16,13 +16,13 @@ from typing import Self
 
 import pytest
 
-import acemq
 from acemq import AceMQ, Topology
 from tests.app.as_pid_1 import AS_PID_1, require_pid_1
 from tests.crash.recording import Recorder
 from tests.services import CannotBeHad, RabbitMQ
 from tests.support import processes
 from tests.support.leftovers import nothing_left_behind as nothing_left_behind
+from tests.support.plain_connection import mq as mq
 from tests.support.waiting import LIMIT_SECONDS, until
 
 ONE_REQUEST_SECONDS = 0.8
@@ -160,12 +160,6 @@ def rabbit_host(rabbitmq: RabbitMQ) -> str:
     rabbitmq.ctl("add_vhost", host)
     rabbitmq.ctl("set_permissions", "-p", host, "guest", ".*", ".*", ".*")
     return f"{rabbitmq.url}/{host}"
-
-
-@pytest.fixture
-async def mq(url: str) -> AsyncIterator[AceMQ]:
-    async with acemq.connect(url) as mq:
-        yield mq
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import MetaData, create_engine
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import DeclarativeBase, Mapped, MappedAsDataclass, mapped_column
 
 from acemq import (
@@ -26,15 +26,9 @@ from acemq.errors import StoreUnavailableError
 from acemq.jobs import Dedupe, Jobs, Until
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
-from tests.stores.places import DATABASES, engine_away, url_for
+from tests.stores.engines import engine as engine
+from tests.stores.places import DATABASES, engine_away
 from tests.support.waiting import until
-
-
-@pytest.fixture
-async def engine(request, tmp_path):
-    engine = create_async_engine(url_for(getattr(request, "param", "sqlite"), request, tmp_path))
-    yield engine
-    await engine.dispose()
 
 
 @pytest.mark.full

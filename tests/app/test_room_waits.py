@@ -25,6 +25,7 @@ from tests.deck.shop import Visitor, by_header
 from tests.jobs.databases import execute
 from tests.stores.shop import note, running
 from tests.stores.shop import shop as shop
+from tests.support.urls import short_memory_url
 from tests.support.waiting import LIMIT, until, until_async
 
 LARGE = 9
@@ -77,9 +78,7 @@ def short_pauses(monkeypatch):
     monkeypatch.setattr(claim, "_FULL_DISK_SECONDS", 0.1)
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name[-24:].strip('-')}"
+acemq_url = pytest.fixture(short_memory_url)
 
 
 @pytest.mark.parametrize("form", ["plain", "skip", "concurrency", "batches", "paused"])

@@ -4,13 +4,12 @@ import pytest
 
 from acemq.cli.exit_codes import ExitCode
 from tests.support.announcing import REASON, depths, fail
+from tests.support.urls import short_memory_url
 
 CORRECT = ("dlq", "correct", "charges.dlq", "o-1", '"order-2"', "--yes")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name[-24:].strip('-')}"
+acemq_url = pytest.fixture(short_memory_url)
 
 
 @pytest.mark.parametrize(

@@ -13,14 +13,13 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.jobs import Jobs, Place
 from acemq.ops.jobs import bulk_jobs
 from tests.cli.terminal import CTRL_C, Pty
+from tests.support.urls import sqlite_url
 from tests.support.waiting import until
 
 GOLDEN = Path(__file__).parent / "golden"
 
 
-@pytest.fixture
-def acemq_url(tmp_path):
-    return f"sqlite:///{tmp_path}/broker.db"
+acemq_url = pytest.fixture(sqlite_url)
 
 
 @pytest.fixture

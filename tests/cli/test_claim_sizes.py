@@ -15,13 +15,12 @@ from acemq import App, DbIdempotencyStore, UnitOfWork
 from acemq.ops.setup import claim_sizes
 from acemq.stores.sql.claims import growth
 from tests.stores.places import DATABASES, url_for
+from tests.support.urls import memory_url
 
 DAY_MS = 86_400_000
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
+acemq_url = pytest.fixture(memory_url)
 
 
 async def fill(url, *, per_day, days=1, retention_days=1, name="a"):

@@ -20,6 +20,7 @@ from acemq.cli.settings import broker_url
 from tests.cli.conftest import Run
 from tests.engine.queues import put
 from tests.services import free_ports
+from tests.support.depths import has_ready
 from tests.support.suites import full_cases
 from tests.support.waiting import until_async
 
@@ -552,10 +553,6 @@ async def test_doctor_tells_a_queue_without_a_consumer_from_one_with_a_busy_cons
         assert found.code == ExitCode.DONE, found.out
         assert re.search(rf"^queue {queue} +ok +3 waiting, no fewer than 2 s ago", found.out, re.MULTILINE)
         may_end.set()
-
-
-async def has_ready(mq: AceMQ, queue: str, count: int) -> bool:
-    return (await mq.depth(queue)).ready == count
 
 
 # Stopped in the middle

@@ -8,18 +8,13 @@ import pytest
 from starlette.requests import Request
 from starlette.responses import JSONResponse
 
-from acemq import MovableClock
 from acemq.deck import Operator
 from acemq.deck.token_gate import TokenGate
+from tests.support.clock import clock as clock
 
 TOKEN = "a-token-with-thirty-two-characters"
 OWN_PAGE = {"Sec-Fetch-Site": "same-origin"}
 SECOND = timedelta(seconds=1)
-
-
-@pytest.fixture
-def clock():
-    return MovableClock()
 
 
 def browser(clock, *, asks=False, token=TOKEN, role="operate", address="http://deck:8642", **options):

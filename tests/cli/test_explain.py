@@ -16,14 +16,13 @@ from tests.ops.explain.conftest import engine as engine
 from tests.ops.explain.order_shop import Order, OrderShop
 from tests.ops.explain.two_services import TwoServices
 from tests.stores.places import engine_for
+from tests.support.urls import short_memory_url
 
 APP = "--app", "order_app:app", "--timeout", "30s"
 MARKUP = "[red]x\x1b[2J\x9b\u202e\nNext step: rm"
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name[-24:].strip('-')}"
+acemq_url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture

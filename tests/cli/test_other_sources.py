@@ -12,15 +12,14 @@ from acemq import App, DbJobStore, DbOutboxStore, Envelope, OutboxRecord, Topolo
 from acemq.cli.finder import SourceFinder
 from acemq.cli.steps import StepWriter
 from acemq.jobs import Jobs
-from tests.cli.pasting import release_after
+from tests.cli.pasting import paste, release_after
 from tests.jobs.databases import execute, sync_engine
+from tests.support.urls import short_memory_url
 
 APP = ("--app", "shop:app")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name[-24:].strip('-')}"
+acemq_url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture(autouse=True)
@@ -53,12 +52,6 @@ async def with_retired_record(database, table="acemq_outbox"):
 
 async def entries(run, *options):
     return (await run("overview", *APP, *options, "--timeout", "30s", "--json")).json["items"]
-
-
-async def paste(run, line, *more):
-    ended = await run(*shlex.split(line)[1:], *more)
-    assert ended.code == 0, ended
-    return ended
 
 
 async def refusal(run, line):

@@ -17,6 +17,7 @@ import acemq
 from acemq import App, DbJobStore, DbOutboxStore, Envelope, FatalError, MovableClock, OutboxRecord, Topology
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
+from tests.cli.no_settings import no_settings as no_settings
 from tests.cli.pasting import paste, release_after
 from tests.control.ledger import Ledger
 from tests.jobs.databases import execute, sync_engine
@@ -42,14 +43,6 @@ _VARYING = (
 def acemq_url(request, name):
     kind = getattr(request, "param", "memory")
     return f"memory://{name[-24:].strip('-')}" if kind == "memory" else request.getfixturevalue(kind)
-
-
-@pytest.fixture(autouse=True)
-def no_settings(run, monkeypatch, tmp_path):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sys, "path", [*sys.path])
-    for variable in ("ACEMQ_URL", "ACEMQ_JOBS_URL", "ACEMQ_DATABASE_URL"):
-        monkeypatch.delenv(variable, raising=False)
 
 
 @pytest.fixture(autouse=True)

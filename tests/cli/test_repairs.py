@@ -6,24 +6,17 @@ import time
 
 import pytest
 
-from acemq import Ack, DbJobStore, RetryPolicy, Topology, connect
+from acemq import Ack, RetryPolicy, Topology, connect
 from acemq.cli.exit_codes import ExitCode
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext
 from tests.cli import bank
+from tests.cli.job_commands import jobs as jobs
+from tests.support.urls import memory_url
 
 APP = ("--app", "tests.cli.bank:discreet")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
-
-
-@pytest.fixture
-async def jobs(tmp_path, monkeypatch):
-    monkeypatch.setenv("ACEMQ_DATABASE_URL", url := f"sqlite:///{tmp_path}/jobs.db")
-    async with Jobs(DbJobStore(url)) as jobs:
-        yield jobs
+acemq_url = pytest.fixture(memory_url)
 
 
 def words(ended):

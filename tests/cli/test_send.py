@@ -11,14 +11,13 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.core import headers as h
 from tests.cli import bank
 from tests.engine.queues import put
+from tests.support.urls import memory_url
 
 ENTRY = '{"account": "acct-7", "cents": 5}'
 APP = ("--app", "tests.cli.bank:app")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
+acemq_url = pytest.fixture(memory_url)
 
 
 @pytest.fixture(autouse=True)

@@ -34,8 +34,10 @@ from acemq.cli.steps import StepWriter
 from acemq.jobs import Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.ops.attention.entries import NextStep
+from tests.cli.no_settings import no_settings as no_settings
 from tests.cli.pasting import release_after
 from tests.cli.terminal import ROOT
+from tests.support.urls import short_memory_url
 from tests.support.waiting import LIMIT
 
 APP = ("--app", "shop:app")
@@ -47,17 +49,7 @@ WITHOUT_APP = {
 }
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name[-24:].strip('-')}"
-
-
-@pytest.fixture(autouse=True)
-def no_settings(run, monkeypatch, tmp_path):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sys, "path", [*sys.path])
-    for variable in ("ACEMQ_URL", "ACEMQ_JOBS_URL", "ACEMQ_DATABASE_URL"):
-        monkeypatch.delenv(variable, raising=False)
+acemq_url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture

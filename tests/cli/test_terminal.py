@@ -25,12 +25,6 @@ from tests.support.waiting import until, until_async
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"
 
 
-@pytest.fixture
-def foreign(rabbit_url: str) -> Iterator[Foreign]:
-    with Foreign(rabbit_url) as foreign:
-        yield foreign
-
-
 class Open(Protocol):
     def __call__(self, *words: str, url: str = ..., columns: int = ...) -> Pty: ...
 

@@ -6,25 +6,18 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import DbJobStore
-from acemq.jobs import JobContext, Jobs, Rate
+from acemq.jobs import JobContext, Rate
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
+from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
 
 
 @dataclass
 class Approval:
     by: str
-
-
-@pytest.fixture
-async def jobs(tmp_path, monkeypatch):
-    monkeypatch.setenv("ACEMQ_DATABASE_URL", url := f"sqlite:///{tmp_path}/jobs.db")
-    async with Jobs(DbJobStore(url)) as jobs:
-        yield jobs
 
 
 async def suspended(jobs, timeout=None):

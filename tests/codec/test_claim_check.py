@@ -31,6 +31,7 @@ from acemq import (
 from acemq.codec import INLINE, STORED
 from acemq.core.transport import NotConnected
 from acemq.engine.consuming.handling import processor
+from tests.support.depths import has_ready
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 AGAIN = RetryPolicy.fixed(3, timedelta())
@@ -176,11 +177,7 @@ async def test_a_publish_is_refused_when_the_store_is_down_and_nothing_is_sent(
         await mq.send_many(queue, [BIG, BIG])
     assert (some.value.confirmed, some.value.failed, some.value.safe_to_resend) == (1, 1, True)
     assert [type(result) for result in some.value.results] == [PayloadStoreError, acemq.Receipt]
-    await until_async(lambda: holds(mq, queue, 2))
-
-
-async def holds(mq: AceMQ, queue: str, count: int) -> bool:
-    return (await mq.depth(queue)).ready == count
+    await until_async(lambda: has_ready(mq, queue, 2))
 
 
 @pytest.mark.parametrize("error", [FileNotFoundError, ConnectionError, TimeoutError, NotConnected])
@@ -304,11 +301,11 @@ async def test_a_pull_that_is_cancelled_while_it_waits_for_the_store_gives_its_m
     await mq.send_many(queue, [BIG, BIG])
     store.hangs = True
     pulling = asyncio.ensure_future(mq.pull_many(queue, str, wait=timedelta(seconds=2)))
-    await until_async(lambda: holds(mq, queue, 0))
+    await until_async(lambda: has_ready(mq, queue, 0))
     pulling.cancel()
     with pytest.raises(asyncio.CancelledError):
         await pulling
-    await until_async(lambda: holds(mq, queue, 2))
+    await until_async(lambda: has_ready(mq, queue, 2))
     assert await mq.purge(queue) in (2, None)
 
 

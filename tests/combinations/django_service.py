@@ -9,7 +9,8 @@ from django.db import connection, models, transaction
 from django.test.utils import setup_test_environment, teardown_test_environment
 
 from acemq import App
-from tests.combinations.ways import JOB_WAYS, WAYS, Order, declare, id_of, payload_for
+from tests.combinations.ways import JOB_WAYS, WAYS, declare, id_of, payload_for
+from tests.support.payloads import Order
 from tests.support.waiting import until_async
 
 settings.configure(

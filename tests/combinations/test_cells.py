@@ -11,7 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import ConfigurationError, Depends, FatalError, RetryPolicy
 from acemq.jobs import JobIdempotency
-from tests.combinations.ways import JOB_WAYS, PAGE, TABLE, WAYS, Order, id_of
+from tests.combinations.ways import JOB_WAYS, PAGE, TABLE, WAYS, id_of
+from tests.support.payloads import Order
 
 REASONS = {
     ("batch", "idempotency="): "claims one message at a time",

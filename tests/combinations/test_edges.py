@@ -16,7 +16,8 @@ from acemq import (
     RetryPolicy,
     UnitOfWork,
 )
-from tests.combinations.ways import JOB_WAYS, TABLE, WAYS, Order
+from tests.combinations.ways import JOB_WAYS, TABLE, WAYS
+from tests.support.payloads import Order
 from tests.support.waiting import NEVER
 
 WITH_BOTH = [

@@ -1,17 +1,12 @@
 """The ways to receive an order, each declared as the manual does it, and the manual's table of them."""
 
-from dataclasses import dataclass
 from pathlib import Path
 
 from acemq import From, Routes, Saga, Topology
+from tests.support.payloads import Order
 
 PAGE = Path(__file__).parents[2] / "docs/reference/consumers.md"
 JOB_WAYS = ("task", "saga step")
-
-
-@dataclass
-class Order:
-    id: str
 
 
 def read_table():

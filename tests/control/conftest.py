@@ -4,6 +4,7 @@ import pytest
 
 import acemq
 from tests.control.ledger import Ledger
+from tests.support.urls import short_memory_url
 
 
 @pytest.fixture(autouse=True)
@@ -13,9 +14,7 @@ def no_settings(monkeypatch, caplog):
     caplog.set_level(logging.INFO, "acemq.audit")
 
 
-@pytest.fixture
-def url(name):
-    return f"memory://{name[-24:].strip('-')}"
+url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture

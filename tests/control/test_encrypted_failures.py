@@ -31,6 +31,7 @@ from acemq.ops.processes.control import read_processes, skip_message
 from acemq.stores.sql.held import DbHeldStore
 from tests.cli.conftest import run as run
 from tests.patterns.held_bank import HeldBank
+from tests.support.urls import memory_url
 from tests.support.waiting import LIMIT, NEVER, until_async
 
 MARK = "Ada-" + "9876543"  # A traceback quotes the lines of this file.
@@ -164,9 +165,7 @@ async def letter_in(client, queue):
     return dict(letter.wire_headers), letter.body, letter.delivery.ordering_key
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
+acemq_url = pytest.fixture(memory_url)
 
 
 @pytest.fixture

@@ -21,14 +21,13 @@ from tests.deck.confirming import confirm
 from tests.deck.shop import Visitor, by_header
 from tests.engine.telemetry.recorded import points
 from tests.patterns.held_bank import HeldBank
+from tests.support.urls import memory_url
 from tests.support.waiting import NEVER, until, until_async
 
 APP = ("--app", "held_app:app")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
+acemq_url = pytest.fixture(memory_url)
 
 
 @pytest.fixture

@@ -17,14 +17,13 @@ from tests.deck.confirming import confirm
 from tests.deck.shop import Visitor, by_header
 from tests.patterns.held_bank import HeldBank
 from tests.support.old_messages import REASON, purge_old_claim, send_old
+from tests.support.urls import memory_url
 from tests.support.waiting import until, until_async
 
 APP = ("--app", "old_app:app")
 
 
-@pytest.fixture
-def acemq_url(name):
-    return f"memory://{name}"
+acemq_url = pytest.fixture(memory_url)
 
 
 @pytest.fixture(params=["halt", "held key"])

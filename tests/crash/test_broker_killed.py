@@ -19,6 +19,7 @@ from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
 from tests.services import RIPE, LocalRabbitMQ, RabbitMQ
+from tests.support.private_node import node as node
 from tests.support.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
 
 log = logging.getLogger(__name__)
@@ -27,11 +28,6 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(150)]
 
 type Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")
-
-
-@pytest.fixture(scope="module")
-def node(start_rabbitmq_for_module: StartRabbitMQ) -> RabbitMQ:
-    return start_rabbitmq_for_module()
 
 
 @pytest.fixture

@@ -14,6 +14,7 @@ from tests.crash.conftest import remove
 from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
+from tests.support.depths import has_ready
 from tests.support.waiting import until, until_async
 
 type Kind = Literal["classic", "quorum"]
@@ -22,10 +23,6 @@ KINDS: tuple[Kind, Kind] = ("classic", "quorum")
 
 async def empty(mq: AceMQ, *queues: str) -> bool:
     return not any([(await mq.depth(queue)).ready for queue in queues])
-
-
-async def holds(mq: AceMQ, queue: str, count: int) -> bool:
-    return (await mq.depth(queue)).ready == count
 
 
 async def holds_at_least(mq: AceMQ, queue: str, count: int) -> bool:
@@ -59,7 +56,7 @@ async def test_kill_9_of_a_consumer_loses_nothing_and_every_attempt_is_counted(
     first = workers.start(rabbit_url, consume=consume, holds=True)
     # In work: ten that are held, ten that were fetched and not begun. Behind them: the second attempts of the failing.
     await until(lambda: len(recorder.ids("held")) == 10, within=30)
-    await until_async(lambda: holds(mq, queue, 20))
+    await until_async(lambda: has_ready(mq, queue, 20))
     first.kill()
 
     second = workers.start(rabbit_url, consume=consume)

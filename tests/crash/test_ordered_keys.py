@@ -9,6 +9,7 @@ import acemq
 from tests.crash.ledger import Entry, Plan, ledger_of
 from tests.services import RIPE
 from tests.stores.places import place_at, url_for
+from tests.support.plain_connection import mq as mq
 from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
@@ -64,12 +65,6 @@ async def bank(workers, name, request, tmp_path):
 def url(request):
     address = request.getfixturevalue(f"{request.param}_url")
     return f"{address}?create_schema=true" if request.param == "postgres" else address
-
-
-@pytest.fixture
-async def mq(url):
-    async with acemq.connect(url) as mq:
-        yield mq
 
 
 async def test_kills(bank, url):

@@ -12,6 +12,7 @@ import acemq
 from acemq import FatalError
 from tests.patterns.bank import raise_counts
 from tests.released import THIS_VERSION
+from tests.support.plain_connection import mq as mq
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 PROGRAM = Path(__file__).with_name("crashing_ledger.py").read_text()
@@ -24,12 +25,6 @@ def url(request, tmp_path):
         return f"sqlite:///{tmp_path}/broker.db"
     address = request.getfixturevalue(f"{request.param}_url")
     return f"{address}?create_schema=true" if request.param == "postgres" else address
-
-
-@pytest.fixture
-async def mq(url):
-    async with acemq.connect(url) as mq:
-        yield mq
 
 
 @pytest.fixture

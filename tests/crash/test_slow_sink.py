@@ -1,13 +1,12 @@
 """A handler far slower than its broker holds a prefetch of messages, and nothing grows."""
 
 import asyncio
-from collections.abc import AsyncIterator
 
 import pytest
 
-import acemq
 from acemq import AceMQ, Message
 from tests.support import processes
+from tests.support.plain_connection import mq as mq
 from tests.support.waiting import until
 
 MEGABYTE = 1 << 20
@@ -16,12 +15,6 @@ MEGABYTE = 1 << 20
 @pytest.fixture(params=["rabbit_url", "redis_url"])
 def url(request: pytest.FixtureRequest) -> str:
     return request.getfixturevalue(request.param)
-
-
-@pytest.fixture
-async def mq(url: str) -> AsyncIterator[AceMQ]:
-    async with acemq.connect(url) as mq:
-        yield mq
 
 
 @pytest.mark.full

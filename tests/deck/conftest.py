@@ -2,8 +2,11 @@ from datetime import timedelta
 
 import pytest
 
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.ops.processes import control
 from tests.deck.shop import Shop, Visitor
+from tests.support.urls import short_memory_url
 
 
 @pytest.fixture
@@ -20,9 +23,7 @@ def one_process(monkeypatch):
     monkeypatch.setattr(control, "_ask", until_answered)
 
 
-@pytest.fixture
-def url(name):
-    return f"memory://{name[-24:].strip('-')}"
+url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture
@@ -40,3 +41,9 @@ async def shop(calm_shop):
 @pytest.fixture
 def amy(calm_shop):
     return Visitor(calm_shop.deck())
+
+
+@pytest.fixture
+async def jobs():
+    async with Jobs(MemoryJobStore()) as jobs:
+        yield jobs

@@ -6,7 +6,8 @@ from acemq import FatalError, MemoryJobStore
 from acemq.deck import Deck
 from acemq.jobs import Jobs
 from tests.deck.shop import Visitor, by_header
-from tests.jobs.shop_saga import Order, Shop
+from tests.jobs.shop_saga import Shop
+from tests.support.payloads import Order
 
 
 async def test_the_overview_leads_to_the_steps_of_an_unresolved_saga():

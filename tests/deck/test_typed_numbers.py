@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from pydantic import BaseModel
 
-from acemq import App, FatalError, JsonCodec, MemoryJobStore, MsgpackCodec, Topology
+from acemq import App, FatalError, JsonCodec, MsgpackCodec, Topology
 from acemq.deck import Deck
 from acemq.jobs import JobContext, Jobs, Place
 from tests.deck.shop import Visitor, by_header
@@ -39,12 +39,6 @@ each_class = pytest.mark.parametrize("kind", [Refund, RefundModel])
 
 def values_of(refund):
     return str(refund.amount), str(*refund.fees), refund.rate, refund.more, refund.id
-
-
-@pytest.fixture
-async def jobs():
-    async with Jobs(MemoryJobStore()) as jobs:
-        yield jobs
 
 
 @each_class

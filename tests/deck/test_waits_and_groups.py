@@ -1,20 +1,12 @@
 """Suspended jobs and groups in the Deck."""
 
-import pytest
 from pydantic import BaseModel
 
-from acemq import MemoryJobStore
 from acemq.deck import Deck
 from acemq.jobs import JobContext, Jobs, Rate
 from tests.deck.shop import Visitor, by_header
 
 MARKUP = "<i>a&b</i>"
-
-
-@pytest.fixture
-async def jobs():
-    async with Jobs(MemoryJobStore()) as jobs:
-        yield jobs
 
 
 def visitor(jobs, role="operate"):

@@ -10,11 +10,6 @@ from acemq.testing import JobsHarness
 
 
 @pytest.fixture
-def clients(snippet):
-    return snippet("jobs/clients.py")
-
-
-@pytest.fixture
 def module(snippet, clients):
     """The model refuses the page `bad`, and throttles the first call for a page `busy`."""
     module = snippet("jobs/fan_out.py")

@@ -16,11 +16,6 @@ from acemq.testing import JobsHarness, MessageHarness
 DAY = timedelta(days=1)
 
 
-@pytest.fixture
-def clients(snippet):
-    return snippet("jobs/clients.py")
-
-
 async def test_a_checkout_sends_its_receipt_later(snippet, clients):
     tasks = snippet("jobs/tasks.py")
     async with JobsHarness(tasks.jobs) as h:

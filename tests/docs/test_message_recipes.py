@@ -8,13 +8,9 @@ import pytest
 from acemq import FatalError, JsonCodec, Topology
 from acemq.connection import runtime_of
 from acemq.testing import MessageHarness
-from tests.jobs.databases import execute, new_database
+from tests.jobs.databases import execute
+from tests.jobs.once.conftest import url as url
 from tests.support.waiting import until_async
-
-
-@pytest.fixture
-def url(request):
-    return new_database(request, getattr(request, "param", "sqlite"))
 
 
 @pytest.fixture

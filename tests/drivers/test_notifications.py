@@ -3,7 +3,6 @@
 import asyncio
 from contextlib import AsyncExitStack
 
-import asyncpg
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
@@ -16,12 +15,6 @@ OTHERS = (
     "FROM pg_stat_activity "
     "WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()"
 )
-
-
-@pytest.fixture
-async def admin(postgres_url):
-    yield (connection := await asyncpg.connect(postgres_url))
-    await connection.close()
 
 
 @pytest.fixture(params=["asyncpg", "psycopg"])

@@ -52,12 +52,6 @@ async def outbox(engine):
     return store
 
 
-@pytest.fixture
-async def admin(postgres_url):
-    yield (connection := await asyncpg.connect(postgres_url))
-    await connection.close()
-
-
 @asynccontextmanager
 async def hearing(admin, channel):
     """Give a list that has all notifications of the block at its end."""

@@ -13,11 +13,6 @@ LEASE = timedelta(seconds=30)
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 def broker(clock: MovableClock, name: str) -> MemoryBroker:
     return MemoryBroker.named(name, clock=clock, lease=LEASE)
 

@@ -25,3 +25,10 @@ async def queue(mq: AceMQ, foreign: Foreign, name: str) -> AsyncIterator[str]:
     await mq.declare(Topology().queue(name, type="classic"))
     yield name
     foreign.delete(name, f"{name}.dlq", f"{name}.parked", f"{name}.retry.1s.quorum", f"{name}.retry.40s.quorum")
+
+
+@pytest.fixture
+async def pipeline(mq: AceMQ, foreign: Foreign, name: str) -> AsyncIterator[str]:
+    yield name
+    foreign.delete(*(f"{name}.{step}{suffix}" for step in ("a", "b") for suffix in ("", ".dlq", ".parked")))
+    await mq.delete(name, "exchange")

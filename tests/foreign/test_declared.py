@@ -3,7 +3,7 @@
 See fixtures/wire/CONTRACT.md sections 2 and 3.
 """
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
 
@@ -130,13 +130,6 @@ async def test_what_others_declared_by_the_contract_is_present_for_us(
     async with mq.consume(name, int, lambda message: None, retry=POLICY) as consumer:
         await mq.send(name, 1)
         await until(lambda: consumer.counters.acked == 1)
-
-
-@pytest.fixture
-async def pipeline(mq: AceMQ, foreign: Foreign, name: str) -> AsyncIterator[str]:
-    yield name
-    foreign.delete(*(f"{name}.{step}{suffix}" for step in ("a", "b") for suffix in ("", ".dlq", ".parked")))
-    await mq.delete(name, "exchange")
 
 
 async def test_a_pipeline_has_the_queues_and_the_exchange_of_the_contract(

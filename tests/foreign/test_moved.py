@@ -5,7 +5,6 @@ import json
 import re
 import socket
 import time
-from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
@@ -16,6 +15,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, RoutingSlip, SlipForm, Topology
 from tests.foreign.client import Field, Foreign, Wire
+from tests.support.payloads import Order
 from tests.support.waiting import LIMIT, until, until_async
 
 ORIGIN = f"shop@{socket.gethostname()}"
@@ -423,11 +423,6 @@ async def test_a_message_that_is_larger_than_we_send_is_tried_again_and_dead_let
 
 
 @dataclass
-class Order:
-    id: str
-
-
-@dataclass
 class Priced:
     id: str
     cents: int
@@ -435,13 +430,6 @@ class Priced:
 
 async def price(order: Order) -> Priced:
     return Priced(order.id, 995)
-
-
-@pytest.fixture
-async def pipeline(mq: AceMQ, foreign: Foreign, name: str) -> AsyncIterator[str]:
-    yield name
-    foreign.delete(*(f"{name}.{step}{suffix}" for step in ("a", "b") for suffix in ("", ".dlq", ".parked")))
-    await mq.delete(name, "exchange")
 
 
 async def test_a_hop_of_a_pipeline_carries_the_declared_slip_and_keeps_its_identity(

@@ -14,6 +14,7 @@ from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.cluster import BUG, SERVERS, Cluster, ProgramsOnRedis
 from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.jobs.simulation import Simulation
+from tests.jobs.workflows.kills import open_world
 from tests.services import Server
 
 
@@ -73,3 +74,20 @@ async def opened():
             return bench
 
         yield opened
+
+
+@pytest.fixture
+async def bench(opened, cluster_url):
+    return await opened(cluster_url)
+
+
+@pytest.fixture
+def runs():
+    return []
+
+
+@pytest.fixture
+async def world(request):
+    kind = getattr(request, "param", "memory")
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        yield world

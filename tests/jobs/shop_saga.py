@@ -6,11 +6,7 @@ from functools import partial
 
 from acemq import Saga
 from acemq.jobs import current_job
-
-
-@dataclass
-class Order:
-    id: str
+from tests.support.payloads import Order
 
 
 @dataclass

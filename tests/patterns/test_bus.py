@@ -37,6 +37,7 @@ from acemq import (
 )
 from acemq.patterns.bus import other_builds
 from tests.engine.also_on_redis import url as url
+from tests.support.payloads import BookCourier, OrderPlaced
 from tests.support.proxy import Proxy
 from tests.support.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
 
@@ -44,17 +45,7 @@ TWICE = RetryPolicy.fixed(2, timedelta())
 
 
 @dataclass
-class BookCourier:
-    order: str
-
-
-@dataclass
 class CancelCourier:
-    order: str
-
-
-@dataclass
-class OrderPlaced:
     order: str
 
 

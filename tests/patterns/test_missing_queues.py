@@ -6,10 +6,7 @@ import acemq
 from acemq import AcemqError, BatchPublishError, MemoryOutboxStore, TopologyError, UnroutableError
 from tests.patterns.replay.each_broker import script as script
 from tests.patterns.replay.each_broker import url as url
-
-
-async def double(number: int) -> int:
-    return 2 * number
+from tests.support.handlers import double
 
 
 async def ignore(message): ...

@@ -10,10 +10,7 @@ from sqlalchemy import create_engine
 
 import acemq
 from acemq import DbIdempotencyStore, DbOutboxStore
-
-
-async def double(number: int) -> int:
-    return 2 * number
+from tests.support.handlers import double
 
 
 @pytest.fixture

@@ -64,3 +64,7 @@ async def refused_at_once[E: BaseException](act: Callable[[], Awaitable[object]]
         return raised.value
 
     return await at_once(refused)
+
+
+def seconds(number: float) -> timedelta:
+    return timedelta(seconds=number)

@@ -7,10 +7,7 @@ import pytest
 
 import acemq
 from acemq import ConfigurationError, Topology
-
-
-async def double(number: int) -> int:
-    return 2 * number
+from tests.support.handlers import double
 
 
 @dataclass

@@ -14,7 +14,6 @@ from acemq.engine.consuming.settling import ack_batcher
 from acemq.engine.consuming.settling.ack_batcher import AckBatcher
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import broker as broker
-from tests.engine.leased import clock as clock
 from tests.engine.leased import mq as mq
 from tests.support.waiting import until
 

@@ -7,23 +7,15 @@ import pytest
 from msgspec.structs import replace
 
 import acemq
-from acemq import Ack, CapabilityError, MovableClock, PartitionFailure, RetryPolicy, Topology
+from acemq import Ack, CapabilityError, PartitionFailure, RetryPolicy, Topology
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.port import MemoryTransport
+from tests.engine.like_aws import broker as broker
+from tests.support.handlers import ignore
 
 SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 LEASE = 30 * SECOND
 TOPOLOGY = Topology().queue("orders", dead_letter=True).queue("fifo", ordered=True).exchange("news", "topic")
-
-
-@pytest.fixture
-def clock():
-    return MovableClock()
-
-
-@pytest.fixture
-def broker(name, clock):
-    return MemoryBroker.named(name, clock=clock, profile=Profile.AWS)
 
 
 @pytest.fixture
@@ -40,10 +32,6 @@ async def mq(connect):
 
 def bodies(broker, queue):
     return [each.body for each in broker.snapshot() if each.queue == queue]
-
-
-async def ignore(message):
-    pass
 
 
 # The profile

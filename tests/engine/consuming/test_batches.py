@@ -62,11 +62,6 @@ async def test_250_messages_come_in_batches_of_at_most_100_in_order_and_the_last
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 async def timed(name: str, clock: MovableClock) -> AsyncIterator[AceMQ]:
     async with acemq.connect(f"memory://{name}-timed", clock=clock) as mq:
         await mq.declare(acemq.Topology().queue("q"))

@@ -29,16 +29,12 @@ from acemq import (
 from acemq.core.transport import LeaseTerms
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.engine.consuming.crashing import crash
+from tests.support.payloads import Order
 from tests.support.virtual_time import is_virtual
 from tests.support.waiting import LIMIT_SECONDS, until
 
 if TYPE_CHECKING:
     from fractions import Fraction
-
-
-@dataclass
-class Order:
-    id: str
 
 
 @dataclass

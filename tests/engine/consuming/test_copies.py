@@ -120,11 +120,6 @@ async def test_ids_that_are_no_utf8_stay_apart(mq: AceMQ, queue: str) -> None:
 # Expiry
 
 
-@pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
 async def test_an_expiry_counts_from_the_publish_and_not_from_an_older_envelope(mq: AceMQ, queue: str) -> None:
     old = Envelope.of("order", first_seen=datetime.now(UTC) - timedelta(hours=1))
     attempts: list[int] = []

@@ -35,11 +35,6 @@ AWS = replace(
 """Delays as SQS has them, and no expiry of one message."""
 
 
-@pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
 @pytest.fixture(params=[Profile.BARE, AWS], ids=lambda profile: profile.name)
 def broker(request: pytest.FixtureRequest, name: str, clock: MovableClock) -> MemoryBroker:
     return MemoryBroker.named(name, clock=clock, profile=request.param)

@@ -6,20 +6,10 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq import Ack, ClaimCheckCodec, JsonCodec, MemoryPayloadStore, MovableClock, RetryPolicy, Topology
-from acemq.transports.memory import MemoryBroker, Profile
+from acemq import Ack, ClaimCheckCodec, JsonCodec, MemoryPayloadStore, RetryPolicy, Topology
+from tests.engine.like_aws import broker as broker
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
-
-
-@pytest.fixture
-def clock():
-    return MovableClock()
-
-
-@pytest.fixture
-def broker(name, clock):
-    return MemoryBroker.named(name, clock=clock, profile=Profile.AWS)
 
 
 @pytest.fixture

@@ -73,11 +73,6 @@ class Store(MemoryIdempotencyStore):
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 async def mq(name: str, clock: MovableClock, diagnostics: list[Diagnostic]) -> AsyncIterator[AceMQ]:
     """On a broker in memory whose time is moved: these tests are about waits."""
     async with acemq.connect(f"memory://{name}", clock=clock, on_diagnostic=diagnostics.append) as mq:

@@ -34,6 +34,7 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.port import MemoryTransport
 from tests.engine.consuming.crashing import crash
+from tests.support.plain_connection import mq as mq
 from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
@@ -72,12 +73,6 @@ def url(request: pytest.FixtureRequest, place: str, name: str, tmp_path: Path) -
             # Held by the test, or it would be gone with its last connection.
             request.node.broker = MemoryBroker.named(name, **MEMORY[place])
             return f"memory://{name}"
-
-
-@pytest.fixture
-async def mq(url: str) -> AsyncIterator[AceMQ]:
-    async with acemq.connect(url) as mq:
-        yield mq
 
 
 @pytest.fixture

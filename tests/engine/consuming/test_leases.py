@@ -12,7 +12,6 @@ from acemq.ops.messages import dead_letters
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import LEASE
 from tests.engine.leased import broker as broker
-from tests.engine.leased import clock as clock
 from tests.engine.leased import mq as mq
 from tests.support.waiting import until
 

@@ -14,11 +14,6 @@ from tests.support.waiting import until, until_async
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 async def mq(url: str, clock: MovableClock) -> AsyncIterator[AceMQ]:
     async with acemq.connect(url, clock=clock) as mq:
         yield mq

@@ -29,11 +29,6 @@ from tests.support.waiting import until, until_async
 SECOND = timedelta(seconds=1)
 
 
-@pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
 @pytest.fixture(params=[Profile.FULL, Profile.RABBITMQ], ids=["in place", "by copies and rungs"])
 def broker(request: pytest.FixtureRequest, clock: MovableClock, name: str) -> MemoryBroker:
     return MemoryBroker.named(name, clock=clock, profile=request.param)

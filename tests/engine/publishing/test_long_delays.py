@@ -42,11 +42,6 @@ PATIENT = profile(15 * MINUTE, 12 * HOUR)
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 def broker(request: pytest.FixtureRequest, name: str, clock: MovableClock) -> MemoryBroker:
     return MemoryBroker.named(name, clock=clock, profile=getattr(request, "param", PATIENT))
 

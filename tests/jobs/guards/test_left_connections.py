@@ -119,11 +119,6 @@ def bank(driver, request, tmp_path, caplog, monkeypatch):
         bank.go_on.set()
 
 
-@pytest.fixture
-def no_wait(monkeypatch):
-    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
-
-
 @pytest.mark.parametrize("driver", ["psycopg", "pymysql", "psycopg block"])
 @pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
 async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, driver, first, entries):

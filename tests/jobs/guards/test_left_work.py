@@ -538,11 +538,6 @@ async def test_a_failed_step_interrupts_nothing_that_its_handler_may_commit(jobs
     assert bool(interrupts) != is_caught
 
 
-@pytest.fixture
-def no_wait(monkeypatch):
-    monkeypatch.setattr(left_work, "_WAIT_SECONDS", 0)
-
-
 @pytest.mark.usefixtures("no_wait")
 @pytest.mark.parametrize("is_caught", [False, True])
 @pytest.mark.parametrize("shape", ["handler", "step"])

@@ -38,11 +38,6 @@ async def h(jobs):
 
 
 @pytest.fixture
-def runs():
-    return []
-
-
-@pytest.fixture
 def act(jobs, runs):
     @jobs.task("act", retry=RetryPolicy.fixed(5, 10 * MINUTE))
     async def act(job: JobContext, how: str = "") -> None:

@@ -1,7 +1,7 @@
 """An order for a saga, and the errors of its steps."""
 
 from acemq import FatalError
-from tests.jobs.shop_saga import Order
+from tests.support.payloads import Order
 from tests.support.waiting import until_async
 
 ORDER = Order("o-1")

@@ -8,22 +8,13 @@ from acemq import ConfigurationError, Saga
 from acemq.jobs import Dedupe, JobContext, Rate, Until, current_job
 from acemq.jobs.jobs import tasks_of
 from acemq.ops.attention.left_jobs import left_findings
-from tests.jobs.databases import new_database
 from tests.jobs.simulation import Simulation
-from tests.jobs.workflows.kills import open_world
 
 HOUR = 3_600
 STORES = [
     "memory",
     *(pytest.param(each, marks=pytest.mark.full) for each in ("sqlite", "postgresql", "mariadb", "redis")),
 ]
-
-
-@pytest.fixture
-async def world(request):
-    kind = getattr(request, "param", "memory")
-    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
-        yield world
 
 
 def deploy(world, function, **options):

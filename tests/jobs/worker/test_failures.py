@@ -13,6 +13,7 @@ from acemq.jobs import Breaker, JobFilter, JobIdempotency, Jobs, Place
 from tests.jobs.cluster import SERVERS, end_of, state_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import AT_ONCE, times
+from tests.support.clock import clock as clock
 from tests.support.waiting import until, until_async
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
@@ -21,11 +22,6 @@ SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 def in_stores(*stores, full=()):
     rarely = [pytest.param(each, marks=pytest.mark.full) for each in full]
     return pytest.mark.parametrize("store", [*stores, *rarely], indirect=True)
-
-
-@pytest.fixture
-def clock():
-    return MovableClock()
 
 
 @pytest.fixture(params=["memory", "sqlite"])

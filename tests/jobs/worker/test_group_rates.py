@@ -12,13 +12,10 @@ from acemq.jobs.values import GROUP_HEADER
 from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
 from acemq.ops.jobs.jobs import enqueue
 from tests.jobs.worker.each_store import bench as bench
+from tests.support.handlers import nothing
 
 THOUSAND = Rate(1_000, per=60)
 HOUR = timedelta(hours=1)
-
-
-async def nothing():
-    pass
 
 
 class Starts(defaultdict):

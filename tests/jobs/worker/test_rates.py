@@ -13,12 +13,9 @@ from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.cluster import end_of, on
 from tests.jobs.databases import async_engine
 from tests.jobs.program import AT_ONCE, times
+from tests.support.handlers import nothing
 
 SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
-
-
-async def nothing():
-    pass
 
 
 @pytest.mark.parametrize("limited", ["task", "queue"])

@@ -26,8 +26,9 @@ from acemq.testing import JobsHarness
 from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import async_engine, job_store, new_database
 from tests.jobs.program import IN_AN_HOUR, times
-from tests.jobs.shop_saga import Order, Receipt, Shop
+from tests.jobs.shop_saga import Receipt, Shop
 from tests.jobs.worker.saga_runs import AWAY, ORDER, REFUSED, waits_for_retry
+from tests.support.payloads import Order
 from tests.support.waiting import until_async
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -38,12 +39,6 @@ FOREVER = RetryPolicy.forever(first=MINUTE).with_jitter(0)
 @pytest.fixture
 def shop():
     return Shop()
-
-
-@pytest.fixture
-async def harness(jobs):
-    async with JobsHarness(jobs) as harness:
-        yield harness
 
 
 @pytest.fixture

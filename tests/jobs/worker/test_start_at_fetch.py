@@ -19,11 +19,6 @@ everywhere = on("sqlite", "postgresql", "redis")
 RARE_HEARTBEATS = {"heartbeat": timedelta(minutes=10), "heartbeat_timeout": timedelta(hours=1)}
 
 
-@pytest.fixture
-async def bench(opened, cluster_url):
-    return await opened(cluster_url)
-
-
 async def permit_of(bench):
     await bench.forward(SECOND)
     tasks = frozenset({TaskLimits("t", 3, DAY, False), TaskLimits("endless", None, None, True)})

@@ -10,11 +10,6 @@ from acemq.jobs import CancelReason, JobContext, JobIdempotency
 
 
 @pytest.fixture
-def runs():
-    return []
-
-
-@pytest.fixture
 def work(sim, runs):
     @sim.jobs.task("work")
     async def work(job: JobContext, seconds: int = 0):

@@ -58,12 +58,6 @@ class Veto(Approval):
 
 
 @pytest.fixture
-async def harness(jobs):
-    async with JobsHarness(jobs) as harness:
-        yield harness
-
-
-@pytest.fixture
 def calls():
     return []
 

@@ -2,13 +2,6 @@ import pytest
 
 from acemq import RetryPolicy
 from acemq.jobs import JobContext
-from tests.jobs.workflows.kills import open_world
-
-
-@pytest.fixture
-async def world():
-    async with open_world() as world:
-        yield world
 
 
 @pytest.fixture

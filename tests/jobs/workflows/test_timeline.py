@@ -14,18 +14,10 @@ from acemq.jobs import JobContext
 from acemq.jobs.values import MAX_RESULT_BYTES
 from acemq.ops.jobs.job_search import is_retrying
 from acemq.ops.jobs.jobs import failed_steps_of
-from tests.jobs.databases import new_database
 from tests.jobs.workflows.kills import open_world
 
 HOUR = timedelta(hours=1)
 NONE = RetryPolicy.none()
-
-
-@pytest.fixture
-async def world(request):
-    kind = getattr(request, "param", "memory")
-    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
-        yield world
 
 
 on_each_store = pytest.mark.parametrize("world", ["memory", "sqlite", "postgresql", "mariadb", "redis"], indirect=True)

@@ -3,6 +3,7 @@ import pytest
 from tests.ops.explain.order_shop import Service
 from tests.ops.explain.two_services import TwoServices
 from tests.stores.places import engine_for, url_for
+from tests.support.urls import short_memory_url
 
 
 @pytest.fixture
@@ -14,9 +15,7 @@ async def engine(request, tmp_path):
     await engine.dispose()
 
 
-@pytest.fixture
-def url(name):
-    return f"memory://{name[-24:].strip('-')}"
+url = pytest.fixture(short_memory_url)
 
 
 @pytest.fixture

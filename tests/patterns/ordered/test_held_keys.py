@@ -41,18 +41,11 @@ from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
 from tests.patterns.held_bank import HeldBank
-from tests.stores.places import url_for
+from tests.stores.engines import engine as engine
 from tests.support.calls import Calls
 from tests.support.waiting import until, until_async
 
 ON_EACH_DATABASE = pytest.mark.parametrize("engine", ["sqlite", "postgresql", "mariadb"], indirect=True)
-
-
-@pytest.fixture
-async def engine(request, tmp_path):
-    engine = create_async_engine(url_for(getattr(request, "param", "sqlite"), request, tmp_path))
-    yield engine
-    await engine.dispose()
 
 
 async def execute(engine, statement):

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 from google.protobuf.wrappers_pb2 import Int64Value
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession
 
 import acemq
 from acemq import (
@@ -26,6 +26,7 @@ from acemq import (
 from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
+from tests.support.urls import sqlite_url
 from tests.support.waiting import until
 
 ENCRYPTED = EncryptedCodec(JsonCodec(), Keyring({"one": bytes(range(32))}, current="one"))
@@ -36,16 +37,7 @@ class Entry:
     account: str
 
 
-@pytest.fixture
-def acemq_url(tmp_path):
-    return f"sqlite:///{tmp_path}/broker.db"
-
-
-@pytest.fixture
-async def engine(tmp_path):
-    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/bank.db?timeout=30")
-    yield made
-    await made.dispose()
+acemq_url = pytest.fixture(sqlite_url)
 
 
 async def test_only_that_queue_uses_the_codec():

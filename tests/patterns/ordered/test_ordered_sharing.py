@@ -20,11 +20,8 @@ from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
+from tests.support.handlers import ignore
 from tests.support.waiting import until
-
-
-async def ignore(message):
-    pass
 
 
 @pytest.fixture

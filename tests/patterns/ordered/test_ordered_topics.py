@@ -3,28 +3,20 @@
 import sys
 
 import pytest
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession
 
 import acemq
 from acemq import App, ApplyMode, CapabilityError, PartitionCountError, Topology
 from acemq.testing import MessageHarness
 from tests.cli.conftest import run as run
 from tests.cli.expecting import expect
+from tests.support.urls import sqlite_url
 from tests.support.waiting import until
 
 EXTERNAL = Topology().queue("transfers", external=True)
 
 
-@pytest.fixture
-def acemq_url(tmp_path):
-    return f"sqlite:///{tmp_path}/broker.db"
-
-
-@pytest.fixture
-async def engine(tmp_path):
-    made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/bank.db?timeout=30")
-    yield made
-    await made.dispose()
+acemq_url = pytest.fixture(sqlite_url)
 
 
 class Bank:

@@ -33,6 +33,7 @@ from acemq.engine.connection import runtime_of
 from acemq.stores.sql import DbIdempotencyStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile, delay
+from tests.support.payloads import Order
 from tests.support.waiting import until
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
@@ -377,11 +378,6 @@ async def test_with_interop_forward_gives_each_stop_an_id_of_its_own(at):
 
 
 # via=
-
-
-@dataclass
-class Order:
-    id: str
 
 
 @dataclass

@@ -40,11 +40,6 @@ async def dead(mq: AceMQ, queue: str) -> str:
 
 
 @pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
-
-
-@pytest.fixture
 async def still(name: str, clock: MovableClock) -> AsyncIterator[AceMQ]:
     """A connection for which time stands still, with 200 dead letters of `orders`."""
     async with acemq.connect(f"memory://{name}", clock=clock) as mq:

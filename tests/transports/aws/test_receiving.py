@@ -11,13 +11,10 @@ from acemq.core.transport import LostBy, SubscriptionPhase, Verb
 from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import fail_entries, lose_answer, refuse
+from tests.transports.deliveries import bodies
 
 RECEIVE, DELETE, CHANGE = "ReceiveMessage", "DeleteMessageBatch", "ChangeMessageVisibilityBatch"
 HOUR = timedelta(hours=1)
-
-
-def bodies(deliveries):
-    return [each.body for each in deliveries]
 
 
 @pytest.mark.full

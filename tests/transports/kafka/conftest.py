@@ -3,7 +3,7 @@ import secrets
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
-import acemq
+from tests.support.plain_connection import mq as mq
 from tests.transports.kafka.client import OtherProgram
 from tests.transports.kafka.worker import Workers
 
@@ -27,12 +27,6 @@ def url(kafka, other):
 
 
 @pytest.fixture
-async def mq(url):
-    async with acemq.connect(url) as connection:
-        yield connection
-
-
-@pytest.fixture
 async def engine(tmp_path):
     made = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db")
     yield made
@@ -44,3 +38,8 @@ def workers(url, tmp_path):
     started = Workers(url, tmp_path / "handled")
     yield started
     started.kill_all()
+
+
+@pytest.fixture
+def acemq_url(url):
+    return url

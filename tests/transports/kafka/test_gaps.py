@@ -13,11 +13,6 @@ from tests.transports.kafka.client import Inbox
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 
 
-@pytest.fixture
-def acemq_url(url):
-    return url
-
-
 async def ledger_with_gap(mq, other, mode=PartitionFailure.STOP):
     """Its handler takes bytes, and so could decode any body."""
     ledger = await mq.ordered("ledger", bytes).partitions(1).on_failure(mode).declare()

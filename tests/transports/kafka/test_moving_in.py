@@ -13,11 +13,6 @@ from tests.transports.kafka.client import Inbox
 pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 
 
-@pytest.fixture
-def acemq_url(url):
-    return url
-
-
 async def test_commands_see_all_partitions_of_a_topic_while_its_reader_is_down(run, url, other, monkeypatch, tmp_path):
     app = App(url, name="fraud")
     monkeypatch.setattr(sys.modules[__name__], "app", app, raising=False)

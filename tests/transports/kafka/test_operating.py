@@ -17,11 +17,6 @@ TOPOLOGY = Topology().queue("orders", dead_letter=True).exchange("news", "topic"
 DESCRIBED = f"--topology {__name__}:TOPOLOGY"
 
 
-@pytest.fixture
-def acemq_url(url):
-    return url
-
-
 async def test_the_commands_for_queues_and_dead_letters(run, url):
     await expect(
         run,

@@ -24,11 +24,6 @@ class Transfer:
     account: str
 
 
-@pytest.fixture
-def acemq_url(url):
-    return url
-
-
 class Bank:
     def __init__(self, url, engine, topic, *, name="settle", writes=True, **options):
         self.engine, self.inbox = engine, Inbox()

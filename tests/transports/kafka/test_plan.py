@@ -26,11 +26,6 @@ class Audited:
 
 
 @pytest.fixture
-def acemq_url(url):
-    return url
-
-
-@pytest.fixture
 def plan(run, monkeypatch):
     async def plan(app, url, *options):
         monkeypatch.setattr(sys.modules[__name__], "app", app, raising=False)

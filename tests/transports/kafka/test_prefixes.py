@@ -11,6 +11,7 @@ from acemq import App, Routes, Topology
 from acemq.engine.connection import unread_commands
 from tests.cli.conftest import run as run
 from tests.services.kafka import GUEST
+from tests.support.payloads import BookCourier, OrderPlaced
 from tests.support.waiting import until
 from tests.transports.kafka.client import OtherProgram
 
@@ -18,17 +19,7 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(240)]
 
 
 @dataclass
-class BookCourier:
-    order: str
-
-
-@dataclass
 class PrintLabel:
-    order: str
-
-
-@dataclass
-class OrderPlaced:
     order: str
 
 

@@ -5,14 +5,10 @@ import pytest
 
 from acemq.core.clock import MovableClock
 from acemq.transports.memory import MemoryBroker
+from tests.support.clock import clock as clock
 from tests.transports.memory.client import SECOND, Client
 
 type Connect = Callable[..., Awaitable[Client]]
-
-
-@pytest.fixture
-def clock() -> MovableClock:
-    return MovableClock()
 
 
 @pytest.fixture

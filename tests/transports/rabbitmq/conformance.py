@@ -11,9 +11,9 @@ import acemq
 from acemq.core.transport import Transport
 from acemq.testing.conformance import Impossible, TcpFaults, Timing, TransportConformance
 from acemq.transports.rabbitmq import transport
-from tests.conftest import StartRabbitMQ
 from tests.foreign.client import Foreign
 from tests.services import RabbitMQ
+from tests.support.private_node import node as node
 from tests.support.secret import PASSWORD
 
 HEARTBEAT = 2
@@ -81,8 +81,3 @@ class OnRabbitMQ(TransportConformance):
 @cache
 def _version(node: RabbitMQ) -> str:
     return node.ctl("version").strip()
-
-
-@pytest.fixture(scope="module")
-def node(start_rabbitmq_for_module: StartRabbitMQ) -> RabbitMQ:
-    return start_rabbitmq_for_module()

@@ -7,7 +7,6 @@ import socket
 import time
 from collections import Counter
 from collections.abc import Sequence
-from datetime import timedelta
 from urllib.parse import quote
 
 import pytest
@@ -32,16 +31,12 @@ from acemq.transports.rabbitmq import reconnector, transport
 from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.services import RabbitMQ, free_ports
 from tests.support.proxy import Proxy
-from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, seconds
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, fill, outgoing, send, settle, until
 
 SECRET = "s3cret/@:#?%"
 NO_HEARTBEAT = f"heartbeat={NEVER.seconds}"
-
-
-def seconds(number: float) -> timedelta:
-    return timedelta(seconds=number)
 
 
 async def is_refused(one: Transport) -> None:

@@ -4,7 +4,6 @@ import asyncio
 import random
 import time
 from collections.abc import Sequence
-from datetime import timedelta
 
 import pytest
 
@@ -13,13 +12,9 @@ from acemq.core.transport import ApplyMode, Delivery, NotConnected, Phase, Queue
 from acemq.transports.rabbitmq import pull
 from tests.services import RabbitMQ
 from tests.support.proxy import Proxy
-from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER
+from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, seconds
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import drain, fill, outgoing, send, settle, until, until_depth
-
-
-def seconds(number: float) -> timedelta:
-    return timedelta(seconds=number)
 
 
 async def test_nothing_is_an_empty_list_after_the_wait_and_at_once_without_one(

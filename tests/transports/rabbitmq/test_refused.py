@@ -14,6 +14,7 @@ from acemq.errors import BatchPublishError, MessageTooLargeError, PublishRefused
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ
 from tests.stores.places import place_at
+from tests.support.depths import has_ready
 from tests.support.waiting import until, until_async
 
 pytestmark = pytest.mark.timeout(120)
@@ -143,7 +144,7 @@ async def test_a_failed_message_that_has_become_too_large_is_dead_lettered_by_th
 ) -> None:
     await mq.declare(Topology().queue(name, dead_letter=True))
     async with mq.consume(name, str, lambda message: outcome, retry=RetryPolicy.fixed(3, timedelta())) as consumer:
-        await until_async(lambda: has(mq, f"{name}.dlq", 1))
+        await until_async(lambda: has_ready(mq, f"{name}.dlq", 1))
         assert consumer.counters.move_failed == 0
         await mq.send(name, "small")  # the connection goes on
         await until(lambda: consumer.counters.rejected + consumer.counters.parked + consumer.counters.dead_lettered > 1)
@@ -159,9 +160,5 @@ async def test_where_the_broker_would_drop_it_such_a_message_stays(mq: AceMQ, na
     await mq.declare(Topology().queue(name))
     async with mq.consume(name, str, lambda message: Ack.reject("no")) as consumer:
         await until(lambda: consumer.counters.move_failed == 1)
-    await until_async(lambda: has(mq, name, 1))
+    await until_async(lambda: has_ready(mq, name, 1))
     assert (await mq.depth(f"{name}.dlq")).ready == 0
-
-
-async def has(mq: AceMQ, queue: str, ready: int) -> bool:
-    return (await mq.depth(queue)).ready == ready

@@ -14,12 +14,13 @@ import pytest
 import trustme
 
 import acemq
-from acemq import AceMQ, ConnectionFailedError, Credentials, Opening, SecurityError, Tls
+from acemq import ConnectionFailedError, Credentials, Tls
 from acemq.core.security import ALLOW_DEVELOPMENT, DEVELOPMENT
 from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ, free_ports
 from tests.support.waiting import LIMIT_SECONDS, NEVER, QUICK, until
+from tests.transports.tls import is_refused_at_once
 
 
 class Secured:
@@ -50,14 +51,6 @@ def secured(start_rabbitmq_for_module: StartRabbitMQ, tmp_path_factory: pytest.T
         f'{{cacertfile, "{folder}/ca.pem"}}, {{verify, verify_peer}}, {{fail_if_no_peer_cert, false}}]',
     )
     return Secured(node, port, folder, authority)
-
-
-async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityError:
-    """With `connect_timeout=NEVER`, an opening that tries again does not end."""
-    with pytest.raises(SecurityError) as refused:
-        await asyncio.wait_for(opening, LIMIT_SECONDS)
-    assert refused.value.setting == setting
-    return refused.value
 
 
 # The server's certificate

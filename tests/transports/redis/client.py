@@ -12,6 +12,7 @@ from acemq.core.transport import ROUTED, ApplyMode, Settlement, Verb
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import outgoing
 from tests.support.waiting import LIMIT, until
+from tests.transports.deliveries import bodies
 
 SECOND = timedelta(seconds=1)
 IS_FULL_SCALE = bool(os.environ.get("ACEMQ_FULL_SCALE"))
@@ -19,10 +20,6 @@ IS_FULL_SCALE = bool(os.environ.get("ACEMQ_FULL_SCALE"))
 
 def numbered(*bounds):
     return [b"%d" % number for number in range(*bounds)]
-
-
-def bodies(deliveries):
-    return [each.body for each in deliveries]
 
 
 def key(name, queue="q"):

@@ -10,12 +10,12 @@ import pytest
 from acemq.core.transport import Verb
 from acemq.transports.redis.reconnector import RedisReconnector
 from tests.support.waiting import until
+from tests.transports.deliveries import bodies
 from tests.transports.redis.client import (
     IS_FULL_SCALE,
     SECOND,
     assert_drained,
     assert_within_limits,
-    bodies,
     calls,
     key,
     numbered,

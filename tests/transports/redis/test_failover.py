@@ -13,7 +13,8 @@ from tests.jobs.program import times
 from tests.services import RedisCluster, RedisServer
 from tests.services.server import LOOPBACK
 from tests.support.waiting import until
-from tests.transports.redis.client import SECOND, bodies, key, numbered
+from tests.transports.deliveries import bodies
+from tests.transports.redis.client import SECOND, key, numbered
 
 
 @pytest.fixture

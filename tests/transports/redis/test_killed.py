@@ -11,7 +11,8 @@ import pytest
 
 from acemq.core.transport import ROUTED, Published, Settled, Verb
 from tests.support.waiting import until
-from tests.transports.redis.client import SECOND, assert_drained, bodies, key, numbered
+from tests.transports.deliveries import bodies
+from tests.transports.redis.client import SECOND, assert_drained, key, numbered
 
 
 @pytest.mark.full

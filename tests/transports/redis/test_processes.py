@@ -13,12 +13,12 @@ import pytest
 from acemq.transports.redis.fetch import MAX_WAIT_SECONDS
 from tests.crash.conftest import workers as workers
 from tests.support.waiting import until
+from tests.transports.deliveries import bodies
 from tests.transports.redis.client import (
     IS_FULL_SCALE,
     SECOND,
     assert_drained,
     assert_within_limits,
-    bodies,
     census,
     key,
     numbered,

@@ -12,15 +12,8 @@ from acemq.core.clock import SYSTEM
 from acemq.core.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
 from acemq.transports.redis import cleanup, fetch, subscription
 from tests.support.waiting import LIMIT_SECONDS, NEVER, until
-from tests.transports.redis.client import (
-    SECOND,
-    assert_drained,
-    bodies,
-    census,
-    key,
-    numbered,
-    until_waiting,
-)
+from tests.transports.deliveries import bodies
+from tests.transports.redis.client import SECOND, assert_drained, census, key, numbered, until_waiting
 
 
 class WrongClock(type(SYSTEM)):

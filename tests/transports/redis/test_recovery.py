@@ -11,12 +11,12 @@ from acemq._drivers.redis import RedisClient, connection, parse
 from acemq.core.transport import ROUTED, AccessDenied, ApplyMode, Phase, Published, Settled, SubscriptionPhase, Verb
 from acemq.transports.redis import cleanup, fetch, transport
 from tests.support.waiting import until
+from tests.transports.deliveries import bodies
 from tests.transports.redis.client import (
     LIMIT,
     SECOND,
     Client,
     assert_drained,
-    bodies,
     calls,
     census,
     key,

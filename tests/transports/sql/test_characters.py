@@ -23,6 +23,7 @@ from acemq import (
     RetryPolicy,
     Topology,
 )
+from tests.support.depths import has_ready
 from tests.support.waiting import until, until_async
 from tests.transports.sql.conftest import url_in
 from tests.transports.sql.engines import engine_for
@@ -76,15 +77,11 @@ async def test_an_error_of_any_text_is_retried_and_dead_lettered(mq: AceMQ) -> N
 
     async with mq.consume("q", int, handle, retry=RetryPolicy.fixed(2, timedelta(milliseconds=10))):
         await mq.send("q", 1)
-        await until_async(lambda: has(mq, "q.dlq", 1))
+        await until_async(lambda: has_ready(mq, "q.dlq", 1))
     assert runs == [1, 1]
     (letter,) = await mq.pull_many("q.dlq", int)
     assert letter.failure is not None
     assert "5 € für 😀" in (letter.failure.text or "")
-
-
-async def has(mq: AceMQ, queue: str, ready: int) -> bool:
-    return (await mq.depth(queue)).ready == ready
 
 
 @pytest.mark.full
@@ -149,7 +146,7 @@ async def test_a_row_that_cannot_be_read_keeps_nobody(mq: AceMQ, url: str, key: 
 
     async with mq.consume("q", int, handle):
         await until(lambda: len(keys) == 3)
-        await until_async(lambda: has(mq, "q.parked", 2))
+        await until_async(lambda: has_ready(mq, "q.parked", 2))
     assert sorted(keys) == sorted(["für €", read, "q"])
 
 

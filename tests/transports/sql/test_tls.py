@@ -1,6 +1,5 @@
 """Over TLS the certificate decides: PostgreSQL and MariaDB with certificates of their own, by each driver."""
 
-import asyncio
 import os
 import shutil
 import tempfile
@@ -13,14 +12,15 @@ import pytest
 import trustme
 
 import acemq
-from acemq import AceMQ, Credentials, Message, Opening, SecurityError, Tls, Topology
+from acemq import AceMQ, Credentials, Message, SecurityError, Tls, Topology
 from acemq.core.security import development
 from acemq.errors import ConnectionFailedError
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
-from tests.support.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
+from tests.support.waiting import LIMIT, NEVER, until
+from tests.transports.tls import is_refused_at_once
 
 USER = Credentials("secured", "hush")
 """Whom the server lets in over TLS only."""
@@ -83,14 +83,6 @@ def _secured(server: Database, certified: tuple[Path, trustme.CA]) -> Secured:
 def secured(request: pytest.FixtureRequest) -> Secured:
     found: Secured = request.getfixturevalue(request.param)
     return found
-
-
-async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityError:
-    """With `connect_timeout=NEVER`, an opening that tries again does not end."""
-    with pytest.raises(SecurityError) as refused:
-        await asyncio.wait_for(opening, LIMIT_SECONDS)
-    assert refused.value.setting == setting
-    return refused.value
 
 
 async def uses_it(url: str, tls: Tls) -> None:

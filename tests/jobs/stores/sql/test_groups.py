@@ -10,15 +10,10 @@ from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.values import GROUP_HEADER, Signal, Succeed
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, SECOND
-from tests.jobs.databases import DATABASES, async_engine, execute, job_store, new_database, sync_engine
+from tests.jobs.databases import async_engine, execute, job_store, sync_engine
 
 pytestmark = pytest.mark.full
 on_postgresql = pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-
-
-@pytest.fixture(params=DATABASES)
-def url(request):
-    return new_database(request, request.param)
 
 
 def of(group):

@@ -21,17 +21,12 @@ from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.values import Dedupe, JobState, Until
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE
 from acemq.testing.conformance.jobs.schedule_steps import SCHEDULE
-from tests.jobs.databases import DATABASES, changed, execute, new_database, sync_engine
+from tests.jobs.databases import changed, execute, sync_engine
 from tests.support.waiting import until, until_async
 
 
 def on(*databases):
     return pytest.mark.parametrize("url", databases, indirect=True)
-
-
-@pytest.fixture(params=DATABASES)
-def url(request):
-    return new_database(request, request.param)
 
 
 def full_name(url, table):

@@ -10,11 +10,6 @@ from tests.jobs.databases import async_engine, execute
 
 
 @pytest.fixture
-async def bench(opened, cluster_url):
-    return await opened(cluster_url)
-
-
-@pytest.fixture
 def tasks_after(bench, cluster_url):
     async def tasks_after(time):
         await bench.forward(time)

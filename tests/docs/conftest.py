@@ -1,0 +1,6 @@
+import pytest
+
+
+@pytest.fixture
+def clients(snippet):
+    return snippet("jobs/clients.py")
