@@ -308,7 +308,7 @@ def _is_refused_again(scenario, history, letter, runs):
 
 
 def _never_ends(scenario, history, letter):
-    """Whether this message has had its deliveries without an outcome, and the last of them are its own fault."""
+    """Whether this message has had its deliveries without an outcome, and the last of them point to it."""
     # retries.md: "acemq dead-letters it after 15 deliveries without an outcome"
     deliveries = [each for each in history.deliveries_of(letter.label, letter.seen) if each.stage == letter.stage]
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
@@ -318,7 +318,24 @@ def _never_ends(scenario, history, letter):
     crashes = sum(_counts_as_crash(history, each) for each in deliveries)
     if isinstance(scenario.flow_of(letter.label), Ordered) and crashes >= MAX_DELIVERIES - 4:
         return True
+    if _was_killed_on_trial(history, deliveries):
+        return True
     return sum(_is_at_fault(history, each) for each in deliveries) >= DELIVERIES_ALONE
+
+
+def _was_killed_on_trial(history, deliveries):
+    """Whether a process has died in each counted delivery of a message, and no other message explains the last ones."""
+    # retries.md: "A crash counts as a delivery for every fetched message."
+    # retries.md: "Rarely, it dead-letters a good message too, which you can replay."
+    deaths = [each for each in deliveries if _has_died_in(history, each, DEATHS)]
+    # The consumer cannot tell a kill just before the handler from a crash in it. It must rule out another's crash.
+    return len(deaths) >= MAX_DELIVERIES and all(
+        _has_died_in(history, each, {"kill"}) or _is_at_fault(history, each) for each in deaths[-DELIVERIES_ALONE:]
+    )
+
+
+def _has_died_in(history, delivery, kinds):
+    return delivery.is_lost and bool(history.happened(kinds, delivery.began, delivery.ended, delivery.process))
 
 
 def _counts_as_crash(history, delivery):
