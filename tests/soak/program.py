@@ -109,6 +109,11 @@ def hold_file(record, flow):
     return Path(record).with_name(f"hold-{flow}")
 
 
+def quiet_file(record):
+    """While this file exists, the senders are held for a quiet minute. They do not make up for that time."""
+    return Path(record).with_name("quiet")
+
+
 def key_of(id):
     return id.rpartition("/")[0]
 
@@ -199,6 +204,8 @@ class Program:
         due = time.monotonic()
         for number in itertools.count():
             while hold.exists():
+                if quiet_file(self._plan.record).exists():
+                    due = time.monotonic()
                 await asyncio.sleep(0.2)
             ids = [f"{key}/{number}" for key in keys]
             for id in ids:

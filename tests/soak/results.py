@@ -20,13 +20,14 @@ MAX_MORE_FILES = 10
 
 
 class Growth(msgspec.Struct, frozen=True):
-    """The medians of the second and of the last quarter of a run."""
+    """A figure of the first half of a run, and the same figure of its second half."""
 
     early: float
     late: float
 
     @classmethod
     def of(cls, samples):
+        """Return the medians of the second and of the last quarter."""
         quarter = max(len(samples) // 4, 1)
         return cls(median(samples[quarter : 2 * quarter] or samples), median(samples[-quarter:]))
 

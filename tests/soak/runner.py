@@ -7,7 +7,9 @@ import signal
 import time
 from collections import Counter, defaultdict
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from datetime import UTC, datetime
+from statistics import median
 
 from benches.running import cpu_count, current_commit
 from tests.crash.process import Worker
@@ -16,8 +18,8 @@ from tests.services import RIPE
 from tests.soak.backup import begin_backup
 from tests.soak.checker import FLOWS, MESSAGE_FLOWS, SERVERS, Checker
 from tests.soak.kills import SURVIVOR, draw_kills
-from tests.soak.program import SHARES, WORKERS, Plan, hold_file
-from tests.soak.results import Growth, Result
+from tests.soak.program import SHARES, WORKERS, Plan, hold_file, quiet_file
+from tests.soak.results import MIN_GROWTH_SECONDS, Growth, Result
 from tests.soak.servers import restart, title_of
 from tests.support import processes
 from tests.support.proxy import WAYS
@@ -29,6 +31,10 @@ MAX_BACKLOG_SECONDS = 60
 PATIENCE_SECONDS = 60
 """After the last kill, work counts as lost when none has ended or become due for this long."""
 MAX_START_SECONDS = 300
+QUIET_SECONDS = 60
+"""Time without faults and sends before files are counted. After a fault, clients of Kafka stay open for up to 30 s."""
+QUIET_SAMPLES = 21
+"""The count is their median, because the schedule and the polls continue."""
 
 
 class Soak:
@@ -43,6 +49,8 @@ class Soak:
         self._busy = defaultdict(asyncio.Lock)
         """A victim suffers one kill at a time."""
         self._kills, self._megabytes, self._files = Counter(), [], []
+        self._quiet_files = []
+        """The survivor's files after each quiet minute. A run that is too short to judge growth has none."""
         self._is_sending = False
         self._paused_seconds, self._looked_at = 0.0, time.monotonic()
 
@@ -64,21 +72,45 @@ class Soak:
                 if self._has_backup:
                     await asyncio.to_thread(begin_backup, self._servers)
                 await asyncio.sleep(RIPE)
-                await self._send_and_kill()
-                await self._await_the_rest()
+                await self._play()
                 watching.cancel()
         self._look()
-        self._checker.finish()
         return self._result(*titles, commit)
 
-    async def _send_and_kill(self):
-        first_second, self._is_sending = int(time.time()), True
+    async def _play(self):
+        """Send and kill until all work has ended. In a long run, a quiet minute follows each half."""
+        is_long = self._seconds >= MIN_GROWTH_SECONDS
+        first_second, middle = int(time.time()), self._seconds / 2 if is_long else 0
+        if is_long:
+            await self._send_and_kill(0, middle)
+            await self._await_the_rest()
+            await self._count_files_when_quiet()
+        await self._send_and_kill(middle, self._seconds)
+        self._history.note("due", f"{first_second}/{int(time.time())}")
+        await self._await_the_rest()
+        self._checker.finish()  # before the quiet minute, which must not give late work more time
+        if is_long:
+            await self._count_files_when_quiet()
+
+    async def _send_and_kill(self, since, until):
+        """Play the plan between two of its seconds, and return when the last fault has ended."""
+        self._is_sending = True
         async with asyncio.TaskGroup() as kills:
             for kill in self._plan:
-                kills.create_task(self._carry_out(kill))
-            await asyncio.sleep(self._seconds)
+                if since <= kill.at < until:
+                    kills.create_task(self._carry_out(replace(kill, at=kill.at - since)))
+            await asyncio.sleep(until - since)
             self._is_sending = False
-        self._history.note("due", f"{first_second}/{int(time.time())}")
+
+    async def _count_files_when_quiet(self):
+        quiet_file(self._record).touch()
+        await asyncio.sleep(QUIET_SECONDS)
+        samples = []
+        for _ in range(QUIET_SAMPLES):
+            samples.append(self._count_files())
+            await asyncio.sleep(LOOK_SECONDS)
+        self._quiet_files.append(median(samples))
+        quiet_file(self._record).unlink()
 
     async def _await_the_rest(self):
         fewest, since = None, time.monotonic()
@@ -123,7 +155,12 @@ class Soak:
     def _measure(self):
         if (survivor := self._workers[SURVIVOR]).is_running:
             self._megabytes.append(processes.resident_bytes(survivor.pid) / 2**20)
-            self._files.append(processes.process(survivor.pid).num_fds())
+            self._files.append(self._count_files())
+
+    def _count_files(self):
+        """Return the open files of the survivor, or 0 if it has crashed, which fails the run by itself."""
+        survivor = self._workers[SURVIVOR]
+        return processes.process(survivor.pid).num_fds() if survivor.is_running else 0
 
     def _print_progress(self):
         checker = self._checker
@@ -240,6 +277,6 @@ class Soak:
             rate=self._rate,
             paused_seconds=round(self._paused_seconds, 1),
             megabytes=Growth.of(self._megabytes),
-            files=Growth.of(self._files),
+            files=Growth(*self._quiet_files) if self._quiet_files else Growth.of(self._files),
             megabytes_on_disk=self._servers.megabytes_on_disk(),
         )
