@@ -1,6 +1,7 @@
 """The conformance suite for job stores finds faults: each broken store fails the scenario that is about its fault."""
 
 import asyncio
+import time
 
 import pytest
 from msgspec.structs import replace
@@ -10,7 +11,9 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import FencedId
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.runner import run_job_scenario
+from acemq.testing.conformance.runner import SCENARIO_SECONDS
 from acemq.testing.conformance.scenario import scenarios_of
+from acemq.testing.conformance.timing import time_factor
 
 SCENARIOS = scenarios_of(JobStoreConformance)
 
@@ -80,6 +83,31 @@ class FailsAfterAChange(FailsBeforeAChange):
         return settled
 
 
+def skip_time(seconds):
+    """Move the clock of the event loop, which measures the time limit of a scenario."""
+    loop = asyncio.get_running_loop()
+    ahead = loop.time() - time.monotonic() + seconds
+    loop.time = lambda: time.monotonic() + ahead
+
+
+class Slow(MemoryJobStore):
+    async def fetch(self, request):
+        skip_time(10)
+        await asyncio.sleep(0)
+        return await super().fetch(request)
+
+
+class HangsLate(MemoryJobStore):
+    fetches = 0
+
+    async def fetch(self, request):
+        self.fetches += 1
+        if self.fetches == 100:
+            skip_time(SCENARIO_SECONDS * time_factor() + 1)
+            await asyncio.Event().wait()
+        return await super().fetch(request)
+
+
 BROKEN = {
     "J-025": CountsBeforeItFetches,
     "J-034": WithoutFenceGuard,
@@ -109,3 +137,12 @@ def test_a_broken_store_fails_its_scenario(id):
 def test_without_its_fault_the_store_passes(id):
     result = run(id, FailsBeforeAChange)
     assert result.outcome == "passed", result.reason
+
+
+def test_a_slow_store_passes_the_random_steps():
+    result = run("J-118", Slow)
+    assert result.outcome == "passed", result.reason
+
+
+def test_a_store_that_hangs_in_one_of_the_random_steps_fails():
+    assert run("J-118", HangsLate).reason.startswith("AssertionError: J-118 hangs")

@@ -65,6 +65,8 @@ class Bench:
         self.measured: dict[str, float | int | str] = {}
         self.accepted: set[str] = set()
         self.purged = 0
+        self.renew_time_limit: Callable[[], None] = lambda: None
+        """Starts the time limit of the scenario again. A long scenario calls it, so that only a hang fails it."""
         self._fences: dict[str, int] = {}
         self._keys: set[tuple[str, str]] = set()
         self._tags: set[str] = set()

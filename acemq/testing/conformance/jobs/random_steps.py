@@ -52,6 +52,8 @@ class RandomSteps:
     def compare(self, what: str, found: object, wanted: object) -> None:
         self.history.append(f"{what} → {found}")
         assert found == wanted, f"wanted {wanted}; the last steps: {'; '.join(self.history)}"
+        # The speed of a store is not tested here, and thousands of calls take minutes on a busy machine.
+        self.bench.renew_time_limit()
 
     async def insert(self) -> None:
         ends: list[Until | timedelta] = [Until.DONE, Until.STARTED, MINUTE]

@@ -41,8 +41,11 @@ def run_job_scenario(suite: JobStoreHooks, which: Scenario, body: JobBody) -> Sc
 
 async def _run(suite: JobStoreHooks, which: Scenario, body: JobBody, result: ScenarioResult) -> None:
     bench = Bench(suite)
+    seconds = SCENARIO_SECONDS * time_factor()
+    limit = asyncio.timeout(seconds)
+    bench.renew_time_limit = lambda: limit.reschedule(asyncio.get_running_loop().time() + seconds)
     try:
-        async with asyncio.timeout(SCENARIO_SECONDS * time_factor()):
+        async with limit:
             await bench.begin()
             can = bench.store.capabilities
             result.label = result.label or f"jobs on {bench.store.name}"
@@ -52,6 +55,10 @@ async def _run(suite: JobStoreHooks, which: Scenario, body: JobBody, result: Sce
                 raise Undeclared(", ".join(missing))
             await body(suite, bench)
             await bench.take_census()
+    except TimeoutError as error:
+        if limit.expired():
+            raise AssertionError(f"{which.id} hangs: its time limit of {seconds:g} s has passed") from error
+        raise
     finally:
         await bench.close()
         result.measured = bench.measured
