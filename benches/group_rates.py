@@ -16,17 +16,17 @@ from benches.running import Task
 from benches.targets import Target
 from tests.released import unpack
 from tests.services import RedisServer
-from tests.stored import LAST_RELEASE
 
 OURS, NONE_PAUSED, ONE_PAUSED = "this commit", "no tenant paused", "one tenant paused"
 ALONE, BESIDE, WITHOUT, WITH = "alone", "beside 10,000 held", "without group_rate", "with group_rate"
+EARLIER = "the release before"
 PLAIN, SHARES = "jobs without rates", "100 tenants with backlogs, four workers"
 BUSY, BELOW = "one busy tenant", "1,000 tenants below their rate"
 
 
 def _targets(store: str) -> Iterator[Target]:
     plain, shares, busy, below = (f"{store}: {name}" for name in (PLAIN, SHARES, BUSY, BELOW))
-    yield Target(name=f"{plain}, of {LAST_RELEASE}", measure=plain, ours=OURS, peer=LAST_RELEASE, at_least=0.95)
+    yield Target(name=f"{plain}, of {EARLIER}", measure=plain, ours=OURS, peer=EARLIER, at_least=0.95)
     for ours in (NONE_PAUSED, ONE_PAUSED):
         name = f"{shares}, {ours}, lowest share of a tenant's rate"
         yield Target(name=name, measure=shares, ours=ours, figure="lowest", at_least=0.95)
@@ -50,7 +50,7 @@ def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequ
     busy = replace(base, job="busy", count=2 * base.count, prefetch=100)
     below = replace(base, job="below", keys=1_000)
     runs = {
-        PLAIN: ("acemq_jobs", 3, {OURS: base, LAST_RELEASE: replace(base, release=release)}),
+        PLAIN: ("acemq_jobs", 3, {OURS: base, EARLIER: replace(base, release=release)}),
         SHARES: ("acemq_group_rates", 2, {NONE_PAUSED: shares, ONE_PAUSED: replace(shares, promises=("pause",))}),
         BUSY: ("acemq_group_rates", 2, {ALONE: busy, BESIDE: replace(busy, waiting=10_000)}),
         BELOW: ("acemq_group_rates", 3, {WITHOUT: below, WITH: replace(below, promises=("group_rate",))}),
