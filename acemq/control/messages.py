@@ -61,7 +61,7 @@ class Request(Addressed, frozen=True, kw_only=True):
     offset: int | None = None
     """Entry of a stream."""
     force: bool = False
-    """For `resume_partition`. Version 0.8 ignores it, and its answer lacks `is_forced`."""
+    """For `resume_partition`."""
 
     @property
     def subject(self) -> str:
@@ -97,6 +97,7 @@ class ActAnswer(msgspec.Struct, frozen=True):
     """For `show_message`, the beginning of the body as the broker has it, so an encrypted one stays encrypted."""
     content_type: str | None = None
     is_forced: bool = False
+    """Without it, the command of 0.9 reports that the process has ignored `force`."""
 
 
 class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):

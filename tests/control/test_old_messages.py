@@ -133,11 +133,11 @@ asyncio.run(main())
 
 
 @pytest.mark.full
-async def test_the_command_says_that_the_last_release_knows_no_force(released, rabbit_url, name, run):
+async def test_the_command_forces_a_partition_of_the_last_release(released, rabbit_url, name, run):
     command = [sys.executable, "-c", HALTING, rabbit_url, name]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
     with await asyncio.to_thread(subprocess.Popen, command, cwd=released, **pipes) as process:
         assert await asyncio.to_thread(process.stdout.readline) == b"halted\n"
-        forced = await run("ordered", "resume", name, "0", "--force", "--url", rabbit_url)
+        forced = await run("ordered", "resume", name, "0", "--force", "--url", rabbit_url, "--json")
         process.kill()
-    assert (forced.code, "knows no force, and runs old messages without it" in words_of(forced)) == (0, True)
+    assert (forced.code, [each["is_forced"] for each in forced.json["answers"]]) == (0, [True])

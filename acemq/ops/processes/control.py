@@ -216,23 +216,9 @@ async def resume_partition(
     jobs: Jobs | None = None,
     wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
-    """Try the message again, if it halts the partition or holds a key there. `force`: see `OrderedQueue.resume`.
-
-    A process that has not known `force` says so in the `detail` of its answer.
-    """
+    """Try the message again, if it halts the partition or holds a key there. `force`: see `OrderedQueue.resume`."""
     request = replace(_request("resume_partition", name, by, partition, message_id), force=force)
-    result = await _act(mq, request, by, jobs, wait)
-    return ControlResult(tuple(map(_with_ignored_force, result.answers))) if force else result
-
-
-def _with_ignored_force(answer: ActAnswer) -> ActAnswer:
-    if answer.outcome != "done" or answer.is_forced:
-        return answer
-    detail = (
-        f"acemq {answer.process.version} knows no force, and runs old messages without it. "
-        "If a newer process takes the partition and stops at one, force it again"
-    )
-    return replace(answer, detail=detail)
+    return await _act(mq, request, by, jobs, wait)
 
 
 async def skip_message(
