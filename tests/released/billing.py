@@ -11,7 +11,7 @@ from acemq.jobs import JobContext, Jobs
 
 
 async def work(url, action):
-    """Return what has run, and the values that the workflow has got. `action`: enqueue, continue or finish."""
+    """Return what has run, and the values that the workflow has got. `action`: enqueue or finish."""
     jobs, seen = Jobs(url), []
 
     async def charge() -> dict[str, Any]:

@@ -8,6 +8,7 @@ Each line is one spelling that a program may rely on:
     "acemq.publish.total"        a metric, a diagnostic, a logger or a variable of the environment
 
 Members and keywords are matched by their spelling, so `.close()` on one page protects `close` of each public class.
+A new record keeps the lines of the last one, because the API reference shows members and keywords that no page repeats.
 With `--check`, it prints those lines of its input that this build lacks. That checks names, and not behaviour.
 """
 
@@ -191,4 +192,5 @@ if __name__ == "__main__":
     if sys.argv[1:] == ["--check"]:
         sys.stdout.writelines(f"{line}\n" for line in missing(sys.stdin.read().splitlines()))
     else:
-        RECORD.write_text("".join(f"{line}\n" for line in documented()))
+        lines = {*RECORD.read_text().splitlines(), *documented()}
+        RECORD.write_text("".join(f"{line}\n" for line in sorted(lines)))

@@ -63,7 +63,6 @@ async def test_copies_that_have_waited_for_days_are_not_booked_again(released, r
                     await place.execute(ended, key=f"ended-{next(numbers)}")
                 await work_off(latest, AGE)
                 await work_off(latest := [f"p-{next(numbers)}" for _ in range(60)])
-                # 0.8 deletes its own claims once later messages have passed. Those of this version must stay.
                 await work_off(of_new, AGE * round)
                 await until_async(has_no_ended_claims)
             of_new = [id for (id,) in await place.execute("SELECT id FROM bookings WHERE name = 'new'")]

@@ -12,6 +12,7 @@ RELEASES = {
     "0.6": "5d4755be",
     "0.7": "cc069c1c",
     "0.8": "13e838f9",
+    "0.9": "c9fdd1d7",
 }
 """The commit of each release, oldest first."""
 *_, LAST_RELEASE = RELEASES

@@ -3,6 +3,7 @@ from contextlib import ExitStack
 import pytest
 
 import acemq
+from tests.jobs.databases import new_database
 from tests.services import RedisServer
 from tests.stored.opening import create_tables, load
 from tests.stored.programs.once import database_at
@@ -32,6 +33,16 @@ def url(written, opened, request, tmp_path_factory):
             create_tables(url)
         urls[written] = url
     return urls[written]
+
+
+@pytest.fixture
+def own_url(written, request):
+    """The same for one test, which may thus move the clock or empty the outbox."""
+    kind = written.partition("-")[0]
+    load(written, url := new_database(request, kind))
+    if kind != "redis":
+        create_tables(url)
+    return url
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""The queues of the first release on RabbitMQ. Its retry queues and dead-letter queues named no type."""
+"""What releases have left on RabbitMQ, which has no dump."""
 
 from tests.foreign.client import Foreign
 
@@ -22,7 +22,7 @@ _HEADERS = {
 
 
 def leave_a_retry(url: str) -> None:
-    """Declare `in` with a retry after 2 s, and leave a message in its retry queue."""
+    """Declare `in` as the first release did, without types for its other queues. A message waits 2 s for its retry."""
     with Foreign(url) as foreign:
         for queue, arguments in _QUEUES.items():
             foreign.declare(queue, **arguments)
@@ -30,3 +30,10 @@ def leave_a_retry(url: str) -> None:
             foreign.declare_exchange(exchange, "direct")
             foreign.bind(queue, exchange, queue)
         foreign.put("in.retry.2s", b"7", _HEADERS, content_type="application/json", delivery_mode=2, message_id=_ID)
+
+
+def leave_a_prefetch_mark(url: str, partition: str) -> None:
+    """Leave the mark with which 0.9 notes a prefetch of 11."""
+    with Foreign(url) as foreign:
+        for part in ("", ":sum", ":1", ":2", ":8"):
+            foreign.declare_exchange(f"acemq.owner.{partition}:prefetch{part}", "fanout")

@@ -4,9 +4,10 @@ import acemq
 from tests.jobs.databases import DATABASES
 from tests.stored import DATA, since
 from tests.stored.opening import take_all, written_since
-from tests.stored.programs import emptied
+from tests.stored.programs import emptied, stop_marks
 from tests.stored.programs.messages import LARGE, claim_check, encrypted, ledger_on, pipeline_on
-from tests.support.waiting import until
+from tests.stored.programs.outbox import OWNERS, vaults_on
+from tests.support.waiting import until, until_async
 
 
 @written_since("first")
@@ -55,10 +56,28 @@ async def test_a_pipeline_goes_on_with_its_next_step(mq):
 
 
 @written_since("first", DATABASES)
-async def test_the_outbox_goes_on_behind_what_is_published(mq, engine, release):
+async def test_the_outbox_goes_on_behind_what_is_published(url, mq, engine, release):
     store = acemq.DbOutboxStore(engine)
-    while await store.pending_count():
+    while await store.pending_count() > len(await store.retired()):
         assert (await mq.outbox(store).sweep()).published
     assert [(each.id, each.payload) for each in await take_all(mq, "records", int)] == [("r-1", 1), ("r-2", 2)]
     if release in since("0.5"):
         assert [(each.id, each.payload) for each in await take_all(mq, "hops.b", int)] == [("h-1", 8)]
+    if release in since("0.9"):
+        async with acemq.connect(url, codec=encrypted()) as reader:
+            vaults = await vaults_on(reader).declare()
+            found = {each.payload: queue for queue in vaults.queues for each in await take_all(reader, queue, str)}
+        assert found == {owner: vaults.queues[vaults.partition_of(owner)] for owner in OWNERS}
+
+
+@written_since("0.9")
+async def test_a_stop_mark_keeps_earlier_deliveries_from_halting_its_partition(url, mq):
+    async def has_dropped_the_mark():
+        return not (await mq.depth(stop_marks.HEAD)).ready
+
+    handled = []
+    await stop_marks.abandon_the_first_message(url, times=14)
+    async with stop_marks.journal_on(mq) as journal, journal.consume(lambda number: handled.append(number.payload)):
+        await until(lambda: len(handled) == 2 or journal.halted_partitions)
+        assert handled == [1, 2]
+        await until_async(has_dropped_the_mark)

@@ -1,9 +1,14 @@
 """Records in the outbox."""
 
+from sqlalchemy.ext.asyncio import async_sessionmaker
+
 import acemq
 from acemq import App, Envelope, OutboxRecord, Topology
 from tests.stored.programs import CENTURY, broker_at, emptied
+from tests.stored.programs.messages import encrypted
 from tests.stored.programs.once import database_at
+
+OWNERS = ("ada", "bob", "eve", "zoë")
 
 
 async def leave_records(url):
@@ -34,3 +39,18 @@ async def leave_a_hop(url):
         async with app.lifespan():
             await pipeline.send(4, message_id="h-1")
             await emptied(app.mq, "hops.a")
+
+
+def vaults_on(mq_or_app):
+    return mq_or_app.ordered("vaults", str).partitions(4).keyed_by(str)
+
+
+async def leave_a_place_on_kafka(url):
+    """Leave encrypted records of a writer that does not know its broker."""
+    async with database_at(url) as engine, acemq.connect(broker_at(url)) as mq:
+        await vaults_on(mq).declare()
+        app = App(codec=encrypted())
+        vaults, outbox = vaults_on(app), app.outbox(acemq.DbOutboxStore(engine))
+        async with async_sessionmaker(engine).begin() as session:
+            for owner in OWNERS:
+                await outbox.bind(session).send(vaults, owner)

@@ -9,6 +9,7 @@ import pytest
 import acemq
 from acemq import TopologyMode
 from acemq.transports.rabbitmq import methods, quorum
+from tests.stored.on_rabbitmq import leave_a_prefetch_mark
 from tests.support.waiting import until, until_async
 
 COUNT = 600
@@ -91,6 +92,12 @@ async def test_the_next_consumer_takes_all_returned_messages(books, before, fetc
 
 
 @pytest.mark.full
+async def test_the_mark_of_release_0_9_is_followed(books, rabbit_url):
+    await asyncio.to_thread(leave_a_prefetch_mark, rabbit_url, books.ledger.queues[0])
+    async with books.stuck_after(0):
+        await books.expect_fetched(11)
+
+
 async def test_the_mark_ends_when_the_returned_messages_are_done(books):
     await books.deploy(2, concurrency=2)
     async with books.stuck_after(255):
