@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs deck test test-quick test-full test-versions fuzz mutate simulate soak bytecode
+.PHONY: demo demo-jobs deck test test-ci test-full fuzz mutate simulate soak bytecode
 .PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean always
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
@@ -27,11 +27,15 @@ deck: $(VENV)/deck.stamp
 	@$(BIN)/acemq deck --demo $(ARGS)
 
 # Much of what tests do is wait for servers, so more of them run at once than there are cores. Each process starts with
-# neighbouring tests, which share their servers. tests/README.md says which tests are in which suite.
+# neighbouring tests, which share their servers. tests/README.md says which tests are in which tier.
 PARALLEL := --numprocesses 4 --dist worksteal
 
 test: bytecode
-	@$(BIN)/python -m pytest $(PARALLEL) --short $(ARGS)
+	@$(BIN)/python -m pytest $(PARALLEL) -m "not full" $(ARGS)
+
+# The tests that CI runs besides, on the installed servers.
+test-ci: bytecode
+	@$(BIN)/python -m pytest $(PARALLEL) -m "ci and full" $(ARGS)
 
 # In a new clone, each process of a test run would otherwise compile the same files at the same time.
 # pytest only imports the test files here. It ends with status 5, as it finds no test with these names.
@@ -42,26 +46,9 @@ $(VENV)/bytecode.stamp: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest --collect-only -qqq -o python_functions=no_test -o python_classes=NoTest || test $$? = 5
 	@touch $@
 
-test-quick: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal --short -m "not services" \
-		tests/core tests/codec tests/engine tests/patterns tests/util $(ARGS)
-
-# All parts of tests/support/parts.py in turn, also after one has failed. `PART=crash` runs one, and `ARGS=tests/app` a folder.
-# The conformance suites share the processors with long tests, so they get the time limits of CI.
-FULL := ACEMQ_TIME_FACTOR=$(or $(ACEMQ_TIME_FACTOR),3) $(BIN)/python -m pytest $(PARALLEL) --timeout 600 --hypothesis-profile full
+# The parts of tests/full/parts.py that have not passed at this commit. `PART=crash` runs one, and `ARGS=tests/app` a folder.
 test-full: bytecode
-ifeq ($(PART)$(filter tests%,$(ARGS)),)
-	@failed=; for part in $$($(BIN)/python -m tests.support.parts); do \
-		echo "Testing the part $$part"; $(FULL) --part $$part $(ARGS); status=$$?; \
-		case $$status in 0|5) ;; 1) failed="$$failed $$part";; *) exit $$status;; esac; \
-	done; test -z "$$failed" || { echo "Tests failed in these parts:$$failed" >&2; exit 1; }
-else
-	@$(FULL) $(if $(PART),--part $(PART)) $(ARGS)
-endif
-
-# The oldest and the newest supported servers, which micromamba installs. `SET=oldest` or `SET=newest` runs one set.
-test-versions: bytecode
-	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
+	@$(BIN)/python -m tests.full $(if $(PART),--part $(PART)) $(ARGS)
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=--seconds=60` sets the seconds.
 fuzz: $(VENV)/dev.stamp

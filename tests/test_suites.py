@@ -1,91 +1,52 @@
-"""Which tests each suite runs, and that test files stay independent."""
+"""Which tests each tier runs, and that test files stay independent."""
 
 import re
 import subprocess
-import sys
+from pathlib import Path
 
 import pytest
 
-from tests.support.parts import PARTS
-from tests.support.suites import ROOT
+from tests.full import __main__ as runner
+from tests.full.parts import PARTS
+from tests.full.record import Record
+from tests.support.lacking import CannotBeHad
+from tests.support.tiers import full_after, in_ci
 
+ROOT = Path(__file__).parents[1]
 FILES = sorted(path.relative_to(ROOT).as_posix() for path in (ROOT / "tests").rglob("test_*.py"))
 IMPORT_OF_A_TEST_FILE = re.compile(
     r"^\s*(?:(?:from|import) tests[\w.]*\.test_\w+|from tests[\w.]* import (?:\([^)]*|.*)\btest_\w+)", re.MULTILINE
 )
-CASES = """
-import pytest
-
-def on(*stores):
-    cases = [pytest.param(each, marks=[pytest.mark.services] * (each != "sqlite")) for each in stores]
-    return pytest.mark.parametrize("store", cases)
-
-def test_plain(): ...
-
-@pytest.mark.full
-def test_full(): ...
-
-@pytest.mark.parametrize("size", [1, pytest.param(2, marks=pytest.mark.full), 3])
-def test_sizes(size): ...
-
-@pytest.mark.parametrize("step", ["before", "after"])
-@on("redis", "sqlite")
-def test_steps(store, step): ...
-
-@on("mariadb", "redis")
-def test_servers(store): ...
-
-@pytest.mark.short
-@on("sqlite", "redis")
-def test_each(store): ...
-
-@pytest.mark.short(2)
-@pytest.mark.parametrize("seed", [7, 8, 9])
-def test_seeds(seed): ...
-"""
 
 
-def test_make_test_runs_the_cases_that_the_readme_says(tmp_path):
-    (tmp_path / "test_cases.py").write_text(CASES)
-    (tmp_path / "test_long.py").write_text("import pytest\npytestmark = pytest.mark.full\ndef test_long(): ...")
-    command = [
-        sys.executable,
-        "-m",
-        "pytest",
-        "-p",
-        "tests.support.suites",
-        "--short",
-        "--collect-only",
-        "-q",
-        tmp_path,
-    ]
+def test_cases_get_their_markers_and_keep_their_values():
+    first, *others = full_after(1, ["a", "b", ("c", 1), pytest.param("d", id="named"), *in_ci("e")])
 
-    listed = subprocess.check_output([*command, "--disable-plugin-autoload"], cwd=ROOT, text=True)
-
-    assert re.findall(r"^\S*\.py::test_(\S+)$", listed, re.MULTILINE) == [
-        *("plain", "sizes[1]", "sizes[3]", "steps[sqlite-before]", "steps[sqlite-after]", "servers[mariadb]"),
-        *("each[sqlite]", "each[redis]", "seeds[7]", "seeds[8]"),
+    assert first == "a"
+    assert [(each.values, each.id, [mark.name for mark in each.marks]) for each in others] == [
+        (("b",), None, ["full"]),
+        (("c", 1), None, ["full"]),
+        (("d",), "named", ["full"]),
+        (("e",), None, ["ci", "full"]),
     ]
 
 
-def test_the_parts_have_each_test_file_exactly_once(pytestconfig, monkeypatch):
-    monkeypatch.setattr(pytestconfig.option, "short", False)
-    ask = pytestconfig.hook.pytest_ignore_collect
-    files_of = {}
-    for part in PARTS:
-        monkeypatch.setattr(pytestconfig.option, "part", part)
-        files_of[part] = [file for file in FILES if not ask(collection_path=ROOT / file, config=pytestconfig)]
+def test_the_parts_on_the_installed_servers_have_each_test_file_exactly_once():
+    found = []
+    for arguments in (part.arguments() for part in PARTS.values() if not part.servers):
+        ignored = tuple(each.removeprefix("--ignore=") for each in arguments if each.startswith("--ignore="))
+        found += [file for file in FILES if file.startswith(tuple(arguments)) and not file.startswith(ignored)]
 
-    assert sorted(file for files in files_of.values() for file in files) == FILES
-    assert [path for part, paths in PARTS.items() for path in paths if not (ROOT / path).exists()] == []
+    assert sorted(found) == FILES
 
 
-@pytest.mark.parametrize("listing", [".ci/tests", "tests/README.md"])
-def test_the_tests_that_are_named_exist(listing):
-    named = re.findall(r"(tests/[\w/]+\.py)::(\w+)", (ROOT / listing).read_text())
+def test_the_tests_that_are_named_exist():
+    in_readme = re.findall(r"tests/[\w/]+\.py::\w+", (ROOT / "tests/README.md").read_text())
+    named = [each.partition("::") for each in (*in_readme, *(path for part in PARTS.values() for path in part.paths))]
 
-    assert named
-    assert [name for file, name in named if f" {name}(" not in (ROOT / file).read_text()] == []
+    assert in_readme
+    assert [path for path, _, _ in named if not (ROOT / path).exists()] == []
+    assert [name for file, _, name in named if name and f" {name}(" not in (ROOT / file).read_text()] == []
 
 
 def test_no_module_imports_a_test_file():
@@ -93,3 +54,73 @@ def test_no_module_imports_a_test_file():
     sources = (ROOT / "tests").rglob("*.py")
 
     assert [str(path.relative_to(ROOT)) for path in sources if IMPORT_OF_A_TEST_FILE.search(path.read_text())] == []
+
+
+class Checkout:
+    """A repository whose parts end as `endings` says: with a status, or with a function that returns one."""
+
+    def __init__(self, folder):
+        self.folder, self.endings, self.ran = folder, {}, []
+        self.git("init")
+        (folder / ".gitignore").write_text("build/\n")
+        self.commit()
+
+    def git(self, *arguments):
+        author = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
+        try:
+            subprocess.run(["git", *author, *arguments], cwd=self.folder, check=True, capture_output=True)
+        except FileNotFoundError:
+            raise CannotBeHad("no git on this machine", packages=["git"]) from None
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--allow-empty", "--message", "Change something")
+
+    def edit(self, name, text="edited"):
+        (self.folder / name).write_text(f"build/\n{text}\n")
+        return 0
+
+    def run_part(self, part, options):
+        self.ran.append(name := next(name for name in PARTS if PARTS[name] == part))
+        ending = self.endings.pop(name, 0)
+        return ending() if callable(ending) else ending
+
+    def run(self):
+        """Return the parts that have run, and those that have not passed."""
+        self.ran = []
+        failed = runner.run_recorded(["engine", "jobs", "crash"], Record(self.folder), again=False)
+        return " ".join(self.ran), " ".join(failed)
+
+
+@pytest.fixture
+def checkout(tmp_path, monkeypatch):
+    made = Checkout(tmp_path)
+    monkeypatch.setattr(runner, "run_part", made.run_part)
+    return made
+
+
+def test_a_stopped_run_continues_with_the_parts_that_have_not_passed(checkout):
+    def interrupt():
+        raise KeyboardInterrupt
+
+    checkout.endings = {"engine": 1, "crash": interrupt}
+    with pytest.raises(KeyboardInterrupt):
+        checkout.run()
+    checkout.endings = {"engine": 1}
+    assert checkout.run() == ("engine crash", "engine")
+    assert checkout.run() == ("engine", "")
+    assert checkout.run() == ("", "")
+
+
+def test_a_commit_or_an_edit_begins_anew(checkout):
+    checkout.run()
+    for edit in ((".gitignore",), ("new.py",), ("new.py", "edited again")):
+        checkout.edit(*edit)
+        assert checkout.run() == ("engine jobs crash", "")
+    checkout.commit()
+    assert checkout.run() == ("engine jobs crash", "")
+
+
+def test_a_part_has_not_passed_if_the_code_has_changed_during_it(checkout):
+    checkout.endings = {"jobs": lambda: checkout.edit("new.py")}
+    assert checkout.run() == ("engine jobs crash", "engine jobs")

@@ -4,6 +4,7 @@ import pytest
 
 import acemq
 from acemq.jobs import Jobs
+from tests.support.tiers import full_after
 
 URLS = [
     "memory://",
@@ -42,14 +43,14 @@ JOB_URLS = [
 ]
 
 
-@pytest.mark.parametrize("url", URLS)
+@pytest.mark.parametrize("url", full_after(6, URLS))
 def test_each_form_of_a_brokers_url_is_taken(url):
     opening = acemq.connect(url)
     assert "not opened yet" in repr(opening)
     opening.drop()
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize("url", JOB_URLS)
 async def test_each_form_of_a_job_stores_url_is_taken(url):
     jobs = Jobs(url)

@@ -28,6 +28,7 @@ from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
 from tests.stores.engines import engine as engine
 from tests.stores.places import DATABASES, engine_away
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 
@@ -255,8 +256,7 @@ async def test_the_outbox_refuses_the_name_of_an_ordered_queue_unless_a_plain_qu
     assert await outbox.store.pending_count() == 2
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("call", ["signal", "signal with id", "signal with session=", "cancel"])
+@pytest.mark.parametrize("call", full_after(1, ["signal", "signal with id", "signal with session=", "cancel"]))
 async def test_once_refuses_or_logs_a_signal_or_cancel_of_a_job_in_another_database(engine, tmp_path, caplog, call):
     app, passed = App(database=engine), []
     app.declare(Topology().queue("orders", dead_letter=True))

@@ -17,6 +17,7 @@ from tests.app.as_pid_1 import AS_PID_1
 from tests.app.conftest import ENDLESS_STOP, GREETER, Start, shop, write
 from tests.services import free_ports
 from tests.support.processes import process
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until
 
 # Signals
@@ -173,8 +174,7 @@ async def handle(message):
 """
 
 
-@pytest.mark.parametrize("work", ["app.mq.send('audit', 1)", "later()"])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("work", full_after(1, ["app.mq.send('audit', 1)", "later()"]))
 async def test_a_stop_waits_for_a_publish_that_a_handler_or_its_task_has_left_running(start, work):
     write(start.folder, LEAVES.format(work=work))
     worker = start("shop:app", url="memory://")
@@ -418,8 +418,7 @@ async def test_each_record_is_logged_once_in_the_format_of_the_program(
         assert (line["level"], line["logger"], line["message"][:7]) == ("info", "acemq", "greeter")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "ascii"])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("encoding", full_after(1, ["utf-8", "ascii"]))
 async def test_a_json_line_has_every_field_that_the_program_gives(start: Start, encoding: str) -> None:
     says = """
 

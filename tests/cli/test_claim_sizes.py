@@ -15,6 +15,7 @@ from acemq import App, DbIdempotencyStore, UnitOfWork
 from acemq.ops.setup import claim_sizes
 from acemq.stores.sql.claims import growth
 from tests.stores.places import DATABASES, url_for
+from tests.support.tiers import full_after
 from tests.support.urls import memory_url
 
 DAY_MS = 86_400_000
@@ -42,7 +43,7 @@ async def estimate(engine):
     return size
 
 
-@pytest.mark.parametrize("kind", DATABASES)
+@pytest.mark.parametrize("kind", full_after(1, DATABASES))
 async def test_only_the_last_day_counts_with_the_retention_of_each_claim(kind, request, tmp_path):
     url = url_for(kind, request, tmp_path)
     await fill(url, per_day=100, days=3)

@@ -21,11 +21,11 @@ from tests.cli.conftest import Run
 from tests.engine.queues import put
 from tests.services import free_ports
 from tests.support.depths import has_ready
-from tests.support.suites import full_cases
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 also_on_redis = pytest.mark.parametrize(
-    "acemq_url", ["rabbit_url", *full_cases("redis_url", "redis_cluster_url")], indirect=True
+    "acemq_url", full_after(1, ["rabbit_url", "redis_url", "redis_cluster_url"]), indirect=True
 )
 
 ROOT = Path(__file__).parents[2]

@@ -8,6 +8,7 @@ from acemq import Ack
 from acemq.cli.exit_codes import ExitCode
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 
@@ -34,7 +35,8 @@ async def test_ls_finds_retrying_jobs_and_arguments_and_goes_on(jobs):
     assert (first["looked_at"], rest["next"]) == (2, None)
 
 
-@pytest.mark.short(2)
-@pytest.mark.parametrize("words", ["--retrying --done", "--after x", "--after 2027-01-01,x", "--after 2027-01-01T00Z,"])
+@pytest.mark.parametrize(
+    "words", full_after(2, ["--retrying --done", "--after x", "--after 2027-01-01,x", "--after 2027-01-01T00Z,"])
+)
 async def test_ls_refuses_what_cannot_be_listed(jobs, words):
     assert (await run("ls", *words.split())).code == ExitCode.USAGE

@@ -12,6 +12,7 @@ from acemq.jobs import JobContext
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
 from tests.cli.terminal import CTRL_C, Pty
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 PROGRAM = """
@@ -63,19 +64,21 @@ async def test_a_retrying_job_is_listed_as_such_and_cancelled_once(jobs):
     assert [(act.by, act.via) for act in (await jobs.audit.page()).rows] == [("amy", "cli")]
 
 
-@pytest.mark.short(2)
 @pytest.mark.parametrize(
     "line",
-    [
-        "show nothing",
-        "cancel nothing --json",
-        "ls --dead --done",
-        "ls --queue ä",
-        "ls --prefix a;b",
-        "schema oracle",
-        "ls --database memory://",
-        "ls --database sqlite:///{}/misspelt.db",
-    ],
+    full_after(
+        2,
+        [
+            "show nothing",
+            "cancel nothing --json",
+            "ls --dead --done",
+            "ls --queue ä",
+            "ls --prefix a;b",
+            "schema oracle",
+            "ls --database memory://",
+            "ls --database sqlite:///{}/misspelt.db",
+        ],
+    ),
 )
 async def test_wrong_usage_is_one_line_on_standard_error(jobs, tmp_path, line):
     ended = await run(*line.format(tmp_path).split())

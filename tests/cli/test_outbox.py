@@ -19,6 +19,7 @@ from tests.cli.conftest import Run
 from tests.cli.terminal import CTRL_C, Pty
 from tests.services import free_ports
 from tests.stores.places import Sql, place_at, url_for
+from tests.support.tiers import full_after
 
 SQLITE = pytest.mark.parametrize("shop", ["sqlite"], indirect=True)
 
@@ -56,7 +57,7 @@ class Shop:
         return [message.id for message in await self.mq.pull_many("shipping", bytes, most=10)]
 
 
-@pytest.fixture(params=["sqlite", "postgresql", "mariadb"])
+@pytest.fixture(params=full_after(1, ["sqlite", "postgresql", "mariadb"]))
 async def shop(
     request: pytest.FixtureRequest, tmp_path: Path, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[Shop]:
@@ -348,7 +349,7 @@ async def test_no_database_named_says_where_it_may_be_named(
     assert "gone.db" in (await run("outbox", "status")).err
 
 
-@pytest.mark.parametrize("kind", ["postgresql", "mariadb"])
+@pytest.mark.parametrize("kind", full_after(1, ["postgresql", "mariadb"]))
 async def test_a_database_that_does_not_answer_is_a_code_of_its_own(run: Run, kind: str) -> None:
     (port,) = free_ports(1)
     url = f"{kind}://amy:secret@127.0.0.1:{port}/shop"

@@ -13,6 +13,7 @@ from acemq.cli.commands import app
 from acemq.cli.exit_codes import ExitCode
 from acemq.jobs import Jobs, Scope
 from tests.cli.conftest import Ended
+from tests.support.tiers import full_after
 
 
 async def run(*words, code=ExitCode.DONE):
@@ -84,8 +85,7 @@ async def test_changes_are_audited(jobs):
     assert audit == [("remove_schedule", "cli"), *[("edit_schedule", "cli")] * 3]
 
 
-@pytest.mark.parametrize("command", ["show", "next", "history", "trigger", "enable", "remove"])
-@pytest.mark.short(2)
+@pytest.mark.parametrize("command", full_after(2, ["show", "next", "history", "trigger", "enable", "remove"]))
 async def test_an_unknown_name_is_wrong_usage(command):
     assert "no schedule 'nope'" in (await run(command, "nope", code=ExitCode.USAGE)).err
 

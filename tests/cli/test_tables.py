@@ -11,6 +11,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from tests.jobs.databases import execute
 from tests.services import free_ports
+from tests.support.tiers import full_after
 
 PARTS = ["messages", "jobs", "outbox", "idempotency"]
 
@@ -20,7 +21,7 @@ def acemq_url():
     return "memory://"
 
 
-@pytest.fixture(params=["sqlite", "postgres_url", pytest.param("mariadb_url", marks=pytest.mark.full)])
+@pytest.fixture(params=full_after(1, ["sqlite", "postgres_url", "mariadb_url"]))
 def url(request, tmp_path):
     plain = f"sqlite:///{tmp_path}/shop.db" if request.param == "sqlite" else request.getfixturevalue(request.param)
     return f"{plain}?prefix=shop_&create_schema=false{'&schema=mq' if request.param == 'postgres_url' else ''}"

@@ -13,6 +13,7 @@ from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
 from tests.cli.job_commands import jobs as jobs
 from tests.cli.job_commands import run
+from tests.support.tiers import full_after
 
 
 @dataclass
@@ -34,8 +35,7 @@ async def said(*words):
     return " ".join((await run(*words)).out.split())
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("timeout", [None, timedelta(days=3)])
+@pytest.mark.parametrize("timeout", full_after(1, [None, timedelta(days=3)]))
 async def test_a_suspended_job_says_what_it_waits_for_and_needs_no_attention(jobs, timeout):
     handle = await suspended(jobs, timeout)
     shown, job = await said("show", handle.id), await handle.get()

@@ -35,6 +35,7 @@ from acemq.codec import (
     one_of,
 )
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, FatalError, HandlerTypeError
+from tests.support.tiers import full_after
 
 DEFAULT = Codecs.default()
 
@@ -709,8 +710,7 @@ def test_a_nested_pydantic_model_reads_and_writes_itself() -> None:
         JsonCodec().decode(b'[{"name":5}]', list[Customer])
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("codec", [JsonCodec(), MsgpackCodec()])
+@pytest.mark.parametrize("codec", full_after(1, [JsonCodec(), MsgpackCodec()]))
 def test_a_class_that_a_function_makes_for_itself_does_not_stay_in_memory(codec: Codec) -> None:
     def read_and_write() -> weakref.ref[Any]:
         price = msgspec.defstruct("Price", [("amount", int)])

@@ -13,6 +13,7 @@ from pydantic import AfterValidator, AliasChoices, AliasPath, BaseModel, Field, 
 from acemq import App, EncodeError, JobRefusedError, JsonCodec, MemoryJobStore, MsgpackCodec, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness, MessageHarness
+from tests.support.tiers import full_after
 
 MODELS_PER_SEED = 10
 DAY, ID = date(2027, 1, 2), UUID(int=7)
@@ -127,8 +128,7 @@ async def arrivals_of(value, codec):
         return arrived, [each.reason for each in await harness.dead()]
 
 
-@pytest.mark.short(4)
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", full_after(4, range(40)))
 async def test_a_value_arrives_as_promised_or_reaches_no_handler(seed):
     for number in range(seed * MODELS_PER_SEED, (seed + 1) * MODELS_PER_SEED):
         drawing = Drawing(number)

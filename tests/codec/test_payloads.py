@@ -196,7 +196,7 @@ async def test_what_no_codec_writes_is_refused_before_anything_is_written(mq: Ac
     assert (await mq.depth(queue)).ready == 0
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_codec_that_fails_for_one_payload_fails_that_message_alone(mq, name):
     class Careless(JsonCodec):
         def encode(self, payload):
@@ -209,14 +209,14 @@ async def test_a_codec_that_fails_for_one_payload_fails_that_message_alone(mq, n
     assert [each.payload for each in await mq.pull_many(name, int, most=4)] == [1, 4]
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_message_whose_ordering_key_is_a_number_can_be_read(mq, name):
     await mq.declare(Topology().queue(name))
     await mq.send(name, "Ada", ordering_key=7, content_type="text/plain")
     assert (await mq.pull(name, str)).payload == "Ada"
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_uuid_as_correlation_id_passes_a_hook(mq, name):
     class Hook(PublishInterceptor):
         def before_publish(self, draft): ...

@@ -19,13 +19,14 @@ from acemq.jobs import Actor, Jobs
 from acemq.jobs.stores.registry import job_store_at
 from acemq.ops.processes import control
 from tests.control.ledger import PARTITION, Entry, Ledger, described_on
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 ROOT = Path(__file__).parents[2]
 QUICKLY = Backoff(first=timedelta(milliseconds=20), ceiling=timedelta(milliseconds=100))
 
 
-@pytest.fixture(params=["rabbitmq", "redis", "postgresql", "sqlite"])
+@pytest.fixture(params=full_after(1, ["sqlite", "rabbitmq", "redis", "postgresql"]))
 def url(request, tmp_path):
     if request.param == "sqlite":
         return f"sqlite:///{tmp_path}/broker.db"

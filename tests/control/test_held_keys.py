@@ -21,6 +21,7 @@ from tests.deck.confirming import confirm
 from tests.deck.shop import Visitor, by_header
 from tests.engine.telemetry.recorded import points
 from tests.patterns.held_bank import HeldBank
+from tests.support.tiers import full_after
 from tests.support.urls import memory_url
 from tests.support.waiting import NEVER, until, until_async
 
@@ -74,8 +75,7 @@ async def test_the_commands_show_skip_and_resume_a_key(bank, run):
         await until_async(lambda: bank.has_booked("b1 a2 amy@example.org"))
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("at_most", [100, None], ids=["with the option", "after a rollback"])
+@pytest.mark.parametrize("at_most", full_after(1, [100, None]), ids=["with the option", "after a rollback"])
 async def test_the_commands_read_the_table_while_no_process_runs(bank, run, acemq_url, at_most):
     sys.modules["held_app"].app = HeldBank(bank.engine, acemq_url, at_most=at_most).app
     async with bank.app.lifespan():

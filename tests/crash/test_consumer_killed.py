@@ -15,6 +15,7 @@ from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
 from tests.foreign.client import Foreign
 from tests.support.depths import has_ready
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 type Kind = Literal["classic", "quorum"]
@@ -42,8 +43,7 @@ async def queues(mq: AceMQ, name: str) -> AsyncIterator[dict[Kind, str]]:
     await remove(mq, *found.values())
 
 
-@pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.short(1)
+@pytest.mark.parametrize("kind", full_after(1, KINDS))
 async def test_kill_9_of_a_consumer_loses_nothing_and_every_attempt_is_counted(
     rabbit_url: str, mq: AceMQ, queues: dict[Kind, str], workers: Workers, kind: Kind
 ) -> None:
@@ -132,8 +132,7 @@ OUTCOMES: dict[str, tuple[Job, dict[str, Any], str, str | None]] = {
 }
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("outcome", OUTCOMES)
+@pytest.mark.parametrize("outcome", full_after(1, OUTCOMES))
 async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers, outcome: str
 ) -> None:

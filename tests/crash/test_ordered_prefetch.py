@@ -13,13 +13,14 @@ from acemq import FatalError
 from tests.patterns.bank import raise_counts
 from tests.released import THIS_VERSION
 from tests.support.plain_connection import mq as mq
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 PROGRAM = Path(__file__).with_name("crashing_ledger.py").read_text()
 ENTRIES = [f"e{number}" for number in range(40)]
 
 
-@pytest.fixture(params=["sqlite", "redis", "postgres"])
+@pytest.fixture(params=full_after(1, ["sqlite", "redis", "postgres"]))
 def url(request, tmp_path):
     if request.param == "sqlite":
         return f"sqlite:///{tmp_path}/broker.db"

@@ -19,11 +19,12 @@ from tests.crash.database import Kept
 from tests.crash.process import Workers
 from tests.services import RIPE
 from tests.stores.places import Sql, place_at, url_for
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 EACH = pytest.mark.parametrize(
     "place",
-    ["postgresql", *(pytest.param(kind, marks=pytest.mark.full) for kind in ("sqlite", "mariadb"))],
+    full_after(1, ["postgresql", "sqlite", "mariadb"]),
     indirect=True,
 )
 
@@ -78,8 +79,7 @@ async def nothing_pending(place: Sql) -> bool:
 
 @pytest.mark.timeout(120)
 @EACH
-@pytest.mark.parametrize("step", ["after claim", "after publish", "before mark", "after mark"])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("step", full_after(1, ["after claim", "after publish", "before mark", "after mark"]))
 async def test_a_relay_killed_at_each_step_publishes_everything_with_the_same_ids(
     place: Sql, mq: AceMQ, announced: str, rabbit_url: str, workers: Workers, step: str
 ) -> None:
@@ -126,10 +126,9 @@ async def test_a_relay_killed_again_and_again_keeps_the_order_of_each_key(
         assert [id for id in first_seen if id in of_key] == of_key
 
 
-@pytest.mark.short(2)
 @pytest.mark.timeout(120)
 @EACH
-@pytest.mark.parametrize("step", ["before commit", "after commit", "after acceptance"])
+@pytest.mark.parametrize("step", full_after(2, ["before commit", "after commit", "after acceptance"]))
 async def test_a_unit_of_work_killed_at_each_step_is_whole_or_nothing(
     place: Sql, mq: AceMQ, announced: str, name: str, rabbit_url: str, workers: Workers, step: str
 ) -> None:

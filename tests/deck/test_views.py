@@ -14,6 +14,7 @@ from acemq.jobs import Breaker, Jobs, Rate
 from acemq.ops.messages import dead_letters
 from tests.deck.shop import Shop, Visitor, by_header
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until_async
 
 ODD = '/../%2F?a#"><script>\u202e\x1b[2J' + "W" * 20_000
@@ -119,14 +120,16 @@ async def test_pages_of_jobs_and_schedules_follow_each_other(calm_shop, amy):
     assert names == ["b", *(f"b{number:02}" for number in range(52))]
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("source", "views"),
-    [
-        ("broker", {"dead", "workers", "queues"}),
-        ("jobs", {"dead", "jobs", "schedules", "workers", "audit", "queues"}),
-        ("outbox", {"outbox"}),
-    ],
+    full_after(
+        1,
+        [
+            ("broker", {"dead", "workers", "queues"}),
+            ("jobs", {"dead", "jobs", "schedules", "workers", "audit", "queues"}),
+            ("outbox", {"outbox"}),
+        ],
+    ),
 )
 async def test_with_one_source_its_views_work_and_the_others_are_left_out(shop, source, views):
     given = {"jobs": shop.jobs} if source == "jobs" else {"outbox": shop.outbox} if source == "outbox" else {}

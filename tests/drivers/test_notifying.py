@@ -20,9 +20,10 @@ from acemq.transports.memory import MemoryBroker
 from acemq.transports.sql.notifications import channel_of
 from tests.drivers.open_writers import open_writers
 from tests.stores.relaying import drained, record
+from tests.support.tiers import full_after
 from tests.support.waiting import NEVER, until, until_async
 
-ASYNC_DRIVERS = pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+ASYNC_DRIVERS = pytest.mark.parametrize("driver", full_after(1, ["asyncpg", "psycopg"]))
 END_OF_TRANSACTION = text("NOTIFY marks, 'end of transaction'")
 """Listeners get the notifications of one transaction in their order, and before those of later ones."""
 WITHIN = ["notified", "end of transaction"]
@@ -118,7 +119,7 @@ async def test_among_others_a_writer_notifies_after_its_commit(engine, outbox, a
     assert heard == AFTER
 
 
-@pytest.mark.parametrize("sync_driver", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("sync_driver", full_after(1, ["psycopg", "psycopg2"]))
 async def test_so_does_a_synchronous_session(engine, outbox, admin, postgres_url, sync_driver):
     sync_engine = create_engine(with_driver(postgres_url, sync_driver), isolation_level="SERIALIZABLE", pool_size=1)
     async with hearing(admin, outbox._channel) as heard, open_writers(engine, outbox):

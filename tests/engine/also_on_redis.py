@@ -2,8 +2,10 @@
 
 import pytest
 
+from tests.support.tiers import full_after
 
-@pytest.fixture(params=["memory", "rabbitmq", pytest.param("redis", marks=pytest.mark.full)])
+
+@pytest.fixture(params=full_after(1, ["memory", "rabbitmq", "redis"]))
 def url(request: pytest.FixtureRequest, name: str) -> str:
     if request.param == "memory":
         return f"memory://{name}"

@@ -27,6 +27,7 @@ from acemq import (
 )
 from acemq.jobs import JobContext, Jobs
 from acemq.testing import MessageHarness, override_dependencies
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 if TYPE_CHECKING:
@@ -95,10 +96,9 @@ async def run(function: Any, order: str = "o-1", kind: str = "handler") -> str |
         return next((each.failure.text for each in await h.dead_letters("shop.work", str)), None)
 
 
-@pytest.mark.short(2)
-@pytest.mark.parametrize("kind", ["handler", "step", "task"])
-@pytest.mark.parametrize("dependency", [get_session, get_plain_session])
-@pytest.mark.parametrize("is_plain", [False, True], ids=["async", "plain"])
+@pytest.mark.parametrize("kind", full_after(2, ["handler", "step", "task"]))
+@pytest.mark.parametrize("dependency", full_after(1, [get_session, get_plain_session]))
+@pytest.mark.parametrize("is_plain", full_after(1, [False, True]), ids=["async", "plain"])
 async def test_only_a_run_that_succeeds_commits_and_a_failed_commit_fails_it(kind, dependency, is_plain) -> None:
     def plain(order: str, session: list[str] = Depends(dependency)) -> Ack | None:
         return work(order, session)
@@ -279,8 +279,7 @@ async def test_a_task_does_not_commit_after_its_run_was_abandoned() -> None:
     assert events == ["begin", "rollback LeaseLostError"]
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("thrown", ["HandlerTimeoutError", "ClosedError"])
+@pytest.mark.parametrize("thrown", full_after(1, ["HandlerTimeoutError", "ClosedError"]))
 async def test_a_thread_does_not_commit_after_its_time_limit_or_its_stop(mq: AceMQ, queue: str, thrown) -> None:
     may_end = threading.Event()
 

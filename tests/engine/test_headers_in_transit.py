@@ -8,6 +8,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Ack, ConfigurationError, Message, RetryPolicy, Topology
+from tests.support.tiers import full_after
 
 SECOND = timedelta(seconds=1)
 
@@ -21,7 +22,7 @@ SENT: dict[str, int] = {
 }
 
 
-@pytest.fixture(params=["memory", "rabbitmq", "sqlite", "postgresql", "mariadb"])
+@pytest.fixture(params=full_after(1, ["memory", "rabbitmq", "sqlite", "postgresql", "mariadb"]))
 def url(request: pytest.FixtureRequest, name: str, tmp_path: Path) -> str:
     match request.param:
         case "memory":

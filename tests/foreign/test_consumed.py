@@ -12,6 +12,7 @@ import pytest
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, Route, RoutingSlip
 from acemq.core.headers import HeaderValue
 from tests.foreign.client import Field, Foreign, Wire
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 LONG_AGO = 1_700_000_000_123
@@ -337,15 +338,17 @@ async def pipeline(mq: AceMQ, foreign: Foreign, name: str) -> AsyncIterator[str]
     await mq.delete(name, "exchange")
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("headers", "goes_to", "route", "position"),
-    [
-        ({"x-acemq-route": " a , c ", "x-acemq-route-position": "0"}, "c", "a,c", 1),
-        ({"x-acemq-route": "a,b,c", "x-acemq-route-position": 2}, "b", "a,b,c", 1),
-        ({"x-acemq-route": "c,a,b", "x-acemq-route-position": 0, "x-acemq-route-id": "r"}, "b", "c,a,b", 2),
-        ({}, "b", "a,b,c", 1),
-    ],
+    full_after(
+        1,
+        [
+            ({"x-acemq-route": " a , c ", "x-acemq-route-position": "0"}, "c", "a,c", 1),
+            ({"x-acemq-route": "a,b,c", "x-acemq-route-position": 2}, "b", "a,b,c", 1),
+            ({"x-acemq-route": "c,a,b", "x-acemq-route-position": 0, "x-acemq-route-id": "r"}, "b", "c,a,b", 2),
+            ({}, "b", "a,b,c", 1),
+        ],
+    ),
     ids=["trimmed and shorter", "the queue beats the slip", "reordered", "no slip"],
 )
 async def test_a_step_sends_on_what_another_library_put_into_its_queue(

@@ -19,6 +19,7 @@ from tests.crash.process import Workers
 from tests.jobs.databases import changed, job_store, sync_engine
 from tests.jobs.program import Plan, Tasks
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 SERVERS = ("postgresql", "mariadb")
@@ -26,10 +27,9 @@ BUG = "a bug in acemq"
 """In the log when a loop of a worker has failed. It begins again, so nothing else shows it."""
 
 
-def on(*databases, full=()):
-    """Choose the databases of the fixture `cluster`. Default: all."""
-    rarely = [pytest.param(each, marks=pytest.mark.full) for each in full]
-    return pytest.mark.parametrize("cluster_url", [*databases, *rarely], indirect=True)
+def on(*databases):
+    """Choose the databases of the fixture `cluster`, of which `make test` runs the first. Default: all."""
+    return pytest.mark.parametrize("cluster_url", full_after(1, databases), indirect=True)
 
 
 class AheadClock(SystemClock):

@@ -16,6 +16,7 @@ from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.jobs.simulation import Simulation
 from tests.jobs.workflows.kills import open_world
 from tests.services import Server
+from tests.support.tiers import full_after
 
 
 @pytest.fixture
@@ -42,7 +43,7 @@ async def sim() -> AsyncIterator[Simulation]:
     await simulation.close()
 
 
-@pytest.fixture(params=DATABASES)
+@pytest.fixture(params=full_after(1, DATABASES))
 def cluster_url(request: pytest.FixtureRequest) -> str:
     return new_database(request, request.param)
 

@@ -11,6 +11,7 @@ import yaml
 
 from tests.services import promtool
 from tests.services.prometheus import RULES
+from tests.support.tiers import full_after
 
 pytestmark = pytest.mark.usefixtures("needs_prometheus")
 
@@ -113,14 +114,12 @@ def check(tmp_path):
     return check
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize(("alert", "inputs"), TROUBLES.values(), ids=TROUBLES)
+@pytest.mark.parametrize(("alert", "inputs"), full_after(1, TROUBLES.values()), ids=TROUBLES)
 def test_a_trouble_fires_its_alert_within_two_minutes(check, alert, inputs):
     check(inputs, [alert], at=IN_TIME, within="10s")
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("inputs", HEALTHY.values(), ids=HEALTHY)
+@pytest.mark.parametrize("inputs", full_after(1, HEALTHY.values()), ids=HEALTHY)
 def test_a_healthy_system_stays_quiet(check, inputs):
     check(inputs, [], at="12m", within="12m")
 

@@ -11,6 +11,7 @@ from acemq.jobs import Acted, Actor, Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.stores.registry import job_store_at
 from acemq.ops.base.audit import audit_act
+from tests.support.tiers import full_after
 
 AMY = Actor(by="amy", via="cli")
 REPLAYED = Acted(affected=40, skipped={"filter": 2, "gone": 1}, sample=tuple(f"m-{each}" for each in range(12)))
@@ -24,7 +25,7 @@ def lines(caplog, monkeypatch):
     return lambda: [(each.levelname, each.message) for each in caplog.records if each.name == "acemq.audit"]
 
 
-@pytest.fixture(params=["memory", "sqlite", "redis"])
+@pytest.fixture(params=full_after(1, ["memory", "sqlite", "redis"]))
 def store(request, tmp_path, name):
     if request.param == "redis":
         return job_store_at(request.getfixturevalue("redis_url"), prefix=name[-24:])

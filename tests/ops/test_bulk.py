@@ -21,6 +21,7 @@ from acemq.ops.messages.bulk_messages import MessageSelection
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.simulation import Link
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 
 AMY = Actor(by="amy")
 MAILS = JobSelection(match=JobFilter(task="mail"))
@@ -71,7 +72,7 @@ async def program(request):
 each_verb = pytest.mark.parametrize("verb", ["cancel", "requeue", "purge"])
 each_store = pytest.mark.parametrize(
     "program",
-    ["memory", "redis", *(pytest.param(each, marks=pytest.mark.full) for each in ("sqlite", "postgresql", "mariadb"))],
+    full_after(1, ["memory", "redis", "sqlite", "postgresql", "mariadb"]),
     indirect=True,
 )
 

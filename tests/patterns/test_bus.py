@@ -285,7 +285,7 @@ async def test_consumers_of_a_bus_pause_and_drain_together(mq: AceMQ, routes: Ro
     assert {str(consumer.state) for consumer in running.consumers.values()} == {"closed"}
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_replay_after_a_failure_concerns_the_group_that_failed_alone(
     mq: AceMQ, routes: Routes, recorder: Recorder, name: str
 ) -> None:
@@ -307,7 +307,7 @@ async def test_a_replay_after_a_failure_concerns_the_group_that_failed_alone(
         await recorder.has(*((group, OrderPlaced(number)) for number in numbers for group in "ab"))
 
 
-@pytest.mark.short
+@pytest.mark.ci
 def test_a_bus_works_without_an_event_loop(url: str, name: str, recorder: Recorder) -> None:
     done = threading.Semaphore(0)
 
@@ -415,7 +415,7 @@ async def test_an_envelope_keeps_its_id_and_gets_the_type_of_the_routes(mq: AceM
     await received.accept()
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_delay_keeps_the_type_of_commands_and_events(mq: AceMQ, routes: Routes, recorder: Recorder) -> None:
     bus = mq.bus(routes, group="a").handle(BookCourier, recorder["book"]).handle(OrderPlaced, recorder["plan"])
     async with mq.scheduler(), bus.start():
@@ -436,7 +436,7 @@ async def test_with_interop_only_a_command_with_its_own_queue_is_delayed(url, ro
             await recorder.has(("book", BookCourier("2")))
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_codec_that_is_awaited_decodes_by_type_too(
     mq: AceMQ, url: str, routes: Routes, recorder: Recorder
 ) -> None:

@@ -8,14 +8,17 @@ from typer.testing import CliRunner
 from acemq.cli.commands import app as commands
 from tests.jobs.databases import DATABASES
 from tests.stored import DATA, dumps, since
+from tests.support.tiers import full_after
 
 STORES = (*DATABASES, "redis")
 
 
 def written_since(release, kinds=STORES):
     """Give the test the `url` of the data of each of these stores, from this release on."""
-    cases = [f"{kind}-{each}" for each in since(release) for kind in kinds if (kind, each) != ("redis", "first")]
-    return pytest.mark.parametrize("written", cases)
+    on_sqlite = [f"sqlite-{each}" for each in since(release)]
+    on_servers = [f"{kind}-{each}" for each in since(release) for kind in kinds if kind != "sqlite"]
+    cases = [each for each in on_sqlite + on_servers if each != "redis-first"]
+    return pytest.mark.parametrize("written", full_after(len(on_sqlite), cases))
 
 
 def load(written, url):

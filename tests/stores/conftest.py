@@ -6,11 +6,12 @@ import pytest
 import acemq
 from acemq import AceMQ, Diagnostic
 from tests.stores.places import Sql, place_at, url_for
+from tests.support.tiers import full_after
 
 ALL = ["sqlite", "postgresql", "psycopg", "mariadb"]
 
 
-@pytest.fixture(params=ALL)
+@pytest.fixture(params=full_after(1, ALL))
 async def place(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Sql]:
     """Each database, by each driver; `pytest.mark.parametrize("place", […], indirect=True)` for some of them."""
     kind: str = request.param

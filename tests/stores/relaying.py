@@ -8,12 +8,13 @@ import pytest
 from acemq import AceMQ, Envelope, MemoryOutboxStore, OutboxRecord, Topology
 from acemq.engine.connection import runtime_of
 from tests.stores.places import Sql
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 from tests.transports.sql.bulk_rows import numbers
 
-SERVERS = pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
-EACH = pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
-POSTGRES = pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+SERVERS = pytest.mark.parametrize("place", full_after(1, ["postgresql", "mariadb"]), indirect=True)
+EACH = pytest.mark.parametrize("place", full_after(1, ["sqlite", "postgresql", "mariadb"]), indirect=True)
+POSTGRES = pytest.mark.parametrize("place", full_after(1, ["postgresql", "psycopg"]), indirect=True)
 LISTENING = "FROM pg_stat_activity WHERE query LIKE 'LISTEN%' AND datname = current_database()"
 
 

@@ -10,11 +10,10 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from acemq import App, Depends, RetryPolicy
 from acemq.testing import MessageHarness
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database
+from tests.support.tiers import full_after
 
 NOTE = text("INSERT INTO notes VALUES (:what)")
-on_all = pytest.mark.parametrize(
-    "shop", ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in DATABASES[1:])], indirect=True
-)
+on_all = pytest.mark.parametrize("shop", full_after(1, ["sqlite", *DATABASES[1:]]), indirect=True)
 
 
 class Shop:

@@ -33,6 +33,7 @@ from acemq.engine.connection import runtime_of
 from acemq.stores.sql.claims import store
 from tests.stores.places import DATABASES, place_at, url_for
 from tests.support.pooler import pooler_of
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 DAY = timedelta(days=1)
@@ -105,7 +106,7 @@ class Bank:
         return (await self.place.execute(query, pattern=pattern))[0][0]
 
 
-@pytest.fixture(params=DATABASES)
+@pytest.fixture(params=full_after(1, DATABASES))
 async def bank(request, tmp_path, mq, monkeypatch):
     monkeypatch.setattr(store, "CLAIMS_PER_PURGE", 5)
     await mq.declare(Topology().queue("pay", dead_letter=True).queue("mail", dead_letter=True))
@@ -211,7 +212,7 @@ async def test_a_horizon_never_goes_back_if_an_older_claim_is_deleted_later(bank
     assert bank.booked.count("second") == 1
 
 
-@pytest.mark.parametrize("bank", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("bank", full_after(1, ["postgresql", "mariadb"]), indirect=True)
 async def test_a_purge_after_the_snapshot_of_the_handler_is_seen(bank):
     await bank.work_off("pay", entry := bank.envelope("e"))
     await bank.place.advance(40 * DAY)

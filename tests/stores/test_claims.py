@@ -26,13 +26,14 @@ from acemq.stores.sql.claims import store as idempotency
 from tests.services import MariaDB
 from tests.stores.inboxes import with_legacy
 from tests.stores.places import DATABASES, Place, Sql, movable_place
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS
 
 LEASE = timedelta(seconds=30)
 KEPT = timedelta(hours=1)
 
 
-@pytest.fixture(params=["memory", "redis", *DATABASES])
+@pytest.fixture(params=full_after(1, ["memory", "redis", *DATABASES]))
 async def somewhere(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Place]:
     """With a clock that a test may move."""
     async with movable_place(request.param, request, tmp_path) as place:
@@ -211,7 +212,7 @@ async def test_a_key_in_the_hands_of_another_transaction_is_in_progress(place: S
         assert (await store.claim_within("m", other)).answer == "claimed"
 
 
-@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "psycopg"]), indirect=True)
 async def test_a_claim_in_the_work_is_one_statement(place: Sql) -> None:
     store, statements = await place.claims(), list[str]()
     event.listen(place.engine.sync_engine, "after_cursor_execute", lambda c, cursor, sql, *rest: statements.append(sql))

@@ -14,6 +14,7 @@ from acemq.transports.sql.schema import tables
 from tests.services import MariaDB
 from tests.stores.places import Sql, engine_for
 from tests.stores.relaying import record
+from tests.support.tiers import full_after
 from tests.transports.sql.schemas import differences, statements_of
 
 ROOT = Path(__file__).parents[2]
@@ -219,7 +220,7 @@ async def test_autogenerate_finds_nothing_to_change(place: Sql) -> None:
     assert [each for each in found if "acemq_" in str(each)] == []
 
 
-@pytest.mark.parametrize("dialect", ["mysql", "mariadb"])
+@pytest.mark.parametrize("dialect", full_after(1, ["mysql", "mariadb"]))
 def test_tables_are_in_the_engine_that_has_transactions(dialect: str) -> None:
     engine = create_engine("sqlite:///nothing.db")
     for store in (DbOutboxStore(engine), DbIdempotencyStore(engine)):

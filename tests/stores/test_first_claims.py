@@ -11,6 +11,7 @@ from acemq.core.claims.keys import LegacyForm
 from acemq.stores import RETENTION
 from tests.stores.inboxes import with_legacy
 from tests.stores.places import DATABASES
+from tests.support.tiers import full_after
 
 
 async def test_the_first_claim_waits_for_another_writer_and_succeeds(tmp_path):
@@ -32,7 +33,7 @@ async def test_the_first_claim_waits_for_another_writer_and_succeeds(tmp_path):
     await engine.dispose()
 
 
-@pytest.mark.parametrize("place", DATABASES, indirect=True)
+@pytest.mark.parametrize("place", full_after(1, DATABASES), indirect=True)
 async def test_a_new_table_stays_new_although_its_first_handler_has_failed(place):
     first = await place.claims()
     for number, store in enumerate([first, first, DbIdempotencyStore(place.engine)]):

@@ -34,6 +34,7 @@ from acemq.stores.sql import with_savepoints
 from acemq.testing import MessageHarness
 from tests.services.databases import MariaDB
 from tests.stores.places import Sql
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 AT_ONCE = RetryPolicy.fixed(3, timedelta())
@@ -215,7 +216,7 @@ async def test_savepoints_are_the_handlers_own(shop: Shop) -> None:
     assert await shop.found() == (1, 1)
 
 
-@pytest.mark.parametrize("place", ["sqlite", "postgresql", "psycopg"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["sqlite", "postgresql", "psycopg"]), indirect=True)
 async def test_a_caught_error_that_has_ended_the_transaction_fails_the_message(shop: Shop) -> None:
     await shop.place.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY)")
     insert = "INSERT OR ROLLBACK" if shop.place.name == "sqlite" else "INSERT"
@@ -274,7 +275,7 @@ async def test_a_caught_error_that_leaves_the_transaction_open_is_the_handlers_o
     assert await shop.found() == (1, 1)
 
 
-@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "mariadb"]), indirect=True)
 async def test_a_handler_that_has_caught_a_deadlock_runs_again(shop: Shop) -> None:
     await shop.place.execute("CREATE TABLE account (id INTEGER PRIMARY KEY, n INTEGER)")
     await shop.place.execute("INSERT INTO account VALUES (0, 0), (1, 0)")

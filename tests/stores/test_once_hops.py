@@ -24,6 +24,7 @@ from acemq.errors import PayloadStoreError, PipelineTypeError
 from tests.jobs.databases import execute, sync_engine
 from tests.stores.shop import NOTE, note, on_all, running
 from tests.stores.shop import shop as shop
+from tests.support.tiers import full_after
 
 
 def three_steps(shop, app, outcomes=None, **options):
@@ -75,8 +76,7 @@ async def test_one_key_serves_all_steps_and_each_visit(shop, form, interop):
     assert shop.notes() == ["a2", "c1", "c3"]
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("how", ["replay", "resume", "rewind"])
+@pytest.mark.parametrize("how", full_after(1, ["replay", "resume", "rewind"]))
 async def test_a_refused_run_can_be_continued(shop, how):
     app = shop.app()
     pipeline, _ = three_steps(shop, app, {"b2": Ack.reject()})

@@ -12,6 +12,7 @@ from acemq import DbJobStore, DbOutboxStore
 from acemq._drivers.sql.engines import connection_of
 from tests.jobs.databases import async_engine, changed
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 
 
 async def use_outbox(url, engine):
@@ -76,7 +77,7 @@ async def test_no_cancellation_can_come_between_a_commit_with_asyncpg_and_the_re
     assert found == (False, 0)
 
 
-@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+@pytest.mark.parametrize("driver", full_after(1, ["asyncpg", "psycopg"]))
 async def test_a_connection_returns_to_the_pool_if_its_task_is_cancelled_after_the_commit(driver, postgres_url):
     engine = create_async_engine(
         postgres_url.replace("postgresql:", f"postgresql+{driver}:"), pool_size=1, max_overflow=0

@@ -21,13 +21,14 @@ from acemq import (
 )
 from acemq.core.transport import Blocked, TransportError
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 HOUR = timedelta(hours=1)
 each_store = pytest.mark.parametrize("store_class", [RedisIdempotencyStore, RedisPayloadStore])
 
 
-@pytest.fixture(params=["redis_url", "redis_cluster_url"])
+@pytest.fixture(params=full_after(1, ["redis_url", "redis_cluster_url"]))
 def url(request):
     return request.getfixturevalue(request.param)
 

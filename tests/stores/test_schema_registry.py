@@ -21,9 +21,10 @@ from acemq import (
 )
 from tests.stores.conftest import ALL
 from tests.stores.places import DATABASES, place_at, url_for
+from tests.support.tiers import full_after
 
 
-@pytest.fixture(params=["memory", *ALL])
+@pytest.fixture(params=full_after(1, ["memory", *ALL]))
 async def registry(request, tmp_path):
     if request.param == "memory":
         yield MemorySchemaRegistry()

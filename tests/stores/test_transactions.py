@@ -28,6 +28,7 @@ from acemq.patterns.outbox import Outbox
 from acemq.stores.sql.store_engine import StoreEngine
 from tests.stores.places import Place, Sql, begins_itself, engine_for
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 
@@ -215,7 +216,7 @@ async def test_an_id_with_another_destination_is_refused_and_the_transaction_goe
         assert await published(mq, outbox) == [1]
 
 
-@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "mariadb"]), indirect=True)
 async def test_another_destination_is_noticed_in_a_record_that_is_younger_than_the_transaction(place: Sql) -> None:
     store = await place.outbox()
     async with place.session() as session:
@@ -235,7 +236,7 @@ async def test_an_id_with_another_destination_is_refused_in_memory() -> None:
         await Place().add(store, replace(record(1), routing_key="other"))
 
 
-@pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["sqlite", "postgresql", "mariadb"]), indirect=True)
 async def test_what_has_no_transaction_is_refused(place: Sql) -> None:
     store = await place.outbox()
     async with place.engine.connect() as connection:
@@ -280,7 +281,7 @@ def test_two_spellings_of_one_database_are_the_same(one: str, same: str) -> None
     StoreEngine(create_engine(one), "outbox").check_same(create_engine(same), "the session is on")
 
 
-@pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["sqlite", "postgresql", "mariadb"]), indirect=True)
 async def test_an_old_or_foreign_table_is_named_with_what_it_lacks(place: Sql) -> None:
     store, claims = DbOutboxStore(place.engine), await place.claims()
     assert claims.name == "acemq_idempotency"
@@ -363,7 +364,7 @@ async def test_options_that_a_record_does_not_keep_are_refused(place: Sql, mq: A
         assert not session.in_transaction()
 
 
-@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "mariadb"]), indirect=True)
 async def test_transactions_without_a_common_key_do_not_wait_for_each_other(place: Sql) -> None:
     store = await place.outbox()
     async with place.session() as one, place.session() as other:

@@ -18,6 +18,7 @@ from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError,
 from acemq._drivers.sql import upgrade_waits, upgrades
 from acemq.stores.sql.tables import claims_table
 from tests.support.pooler import pooler_of
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 LEASE = timedelta(minutes=1)
@@ -224,7 +225,7 @@ async def test_it_waits_for_the_index_that_another_upgrade_builds(place, store, 
         assert await asyncio.gather(first, second) == [True, True]
 
 
-@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "psycopg"]), indirect=True)
 async def test_an_index_whose_build_was_cut_short_is_built_again(place, store):
     await place.execute("ALTER TABLE acemq_idempotency ADD source bigint")
     async with place.engine.begin() as slow:
@@ -251,7 +252,7 @@ async def create_copy(place):
     return DbIdempotencyStore(place.engine, schema=schema)
 
 
-@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+@pytest.mark.parametrize("place", full_after(1, ["postgresql", "psycopg"]), indirect=True)
 async def test_the_copies_of_tenants_are_upgraded_too(place, store):
     copy = await create_copy(place)
     assert await store.create()

@@ -6,11 +6,12 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Diagnostic, Opening
+from tests.support.tiers import full_after
 
 type Connect = Callable[..., Opening[AceMQ]]
 
 
-@pytest.fixture(params=["memory", "rabbitmq"])
+@pytest.fixture(params=full_after(1, ["memory", "rabbitmq"]))
 def url(request: pytest.FixtureRequest, name: str) -> str:
     """Where the test runs. A broker of the test's own in memory, the shared server otherwise."""
     if request.param == "memory":

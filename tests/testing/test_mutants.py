@@ -7,6 +7,7 @@ import pytest
 from acemq.testing.conformance.runner import run_scenario
 from acemq.testing.conformance.scenario import scenarios_of
 from acemq.transports.memory import Profile
+from tests.support.tiers import full_after
 from tests.testing.mutants import MUTANTS, MutantConformance
 
 SCENARIOS = scenarios_of(MutantConformance)
@@ -24,8 +25,7 @@ def test_a_mutant_makes_its_scenario_fail(id: str) -> None:
     assert run_scenario(Suite(), which, body).outcome == "failed"
 
 
-@pytest.mark.parametrize("id", MUTANTS)
-@pytest.mark.short(8)
+@pytest.mark.parametrize("id", full_after(8, MUTANTS))
 def test_without_its_defect_the_same_scenario_passes(id: str) -> None:
     class Suite(MutantConformance):
         lease = timedelta(seconds=30) if id != "C-120" else None

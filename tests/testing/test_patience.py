@@ -19,6 +19,7 @@ from acemq import (
 from acemq.jobs import Jobs
 from acemq.testing import JobsHarness, MessageHarness
 from acemq.transports.memory import Profile
+from tests.support.tiers import full_after
 
 pytestmark = pytest.mark.virtual_time
 
@@ -44,9 +45,8 @@ class SlowClaims(MemoryIdempotencyStore):
         return await super().claim(*args, **options)
 
 
-@pytest.mark.short(3)
 @pytest.mark.parametrize("call", ["advance", "run_until_idle"])
-@pytest.mark.parametrize("kind", ["consume", "batches", "claims", "ordered", "step", "respond"])
+@pytest.mark.parametrize("kind", full_after(2, ["consume", "batches", "claims", "ordered", "step", "respond"]))
 async def test_the_clock_stands_for_each_run_of_a_handler(kind: str, call: str) -> None:
     at = []
 

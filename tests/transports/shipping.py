@@ -16,11 +16,12 @@ from acemq import (
 )
 from acemq.cli.commands import app as commands
 from acemq.engine.connection import runtime_of
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until
 
 ON_SERVERS = [pytest.param(each, marks=pytest.mark.full) for each in ("rabbitmq", "redis", "kafka")]
 DATABASES = [pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "mariadb")]
-on_all = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS, *DATABASES], indirect=True)
+on_all = pytest.mark.parametrize("url", full_after(1, ["memory", "sqlite", *ON_SERVERS, *DATABASES]), indirect=True)
 on_each_kind = pytest.mark.parametrize("url", ["sqlite", *ON_SERVERS], indirect=True)
 
 

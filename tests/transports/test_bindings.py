@@ -19,12 +19,13 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.transports.memory.port import MemoryTransport
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.shipping import ON_SERVERS, acemq_command, bound, build, on_all, on_each_kind
 from tests.transports.shipping import orders as orders
 from tests.transports.shipping import url as url
 
-on_those_that_list = pytest.mark.parametrize("url", ["memory", "sqlite", *ON_SERVERS[1:]], indirect=True)
+on_those_that_list = pytest.mark.parametrize("url", full_after(1, ["memory", "sqlite", *ON_SERVERS[1:]]), indirect=True)
 on_kafka = pytest.mark.parametrize("url", ON_SERVERS[2:], indirect=True)
 
 

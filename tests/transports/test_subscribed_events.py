@@ -9,6 +9,7 @@ import acemq
 from acemq import Ack, App, Message, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
 from acemq.engine.connection import runtime_of
 from acemq.patterns.bus import other_builds
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.shipping import (
     bound,
@@ -22,9 +23,7 @@ from tests.transports.shipping import (
 from tests.transports.shipping import orders as orders
 from tests.transports.shipping import url as url
 
-on_memory_and_rabbitmq = pytest.mark.parametrize(
-    "url", ["memory", pytest.param("rabbitmq", marks=pytest.mark.full)], indirect=True
-)
+on_memory_and_rabbitmq = pytest.mark.parametrize("url", full_after(1, ["memory", "rabbitmq"]), indirect=True)
 
 
 async def leave_binding(url, orders, pattern):

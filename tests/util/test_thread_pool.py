@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS
 
 START = """
@@ -72,11 +73,14 @@ async def unclosed_and_late():
 """
 each_end = pytest.mark.parametrize(
     "program",
-    [
-        "blocking({}).close()",
-        "mq = blocking({})",
-        "asyncio.run(unclosed({}))",
-    ],
+    full_after(
+        1,
+        [
+            "blocking({}).close()",
+            "mq = blocking({})",
+            "asyncio.run(unclosed({}))",
+        ],
+    ),
 )
 
 
@@ -86,7 +90,6 @@ def run(program):
 
 
 @each_end
-@pytest.mark.short(1)
 def test_the_exit_gives_up_on_a_handler_that_never_returns(program):
     assert "the exit no longer waits" in run(program.format("hang")).stderr
 
@@ -100,7 +103,6 @@ def test_a_handler_beyond_its_time_limit_gets_no_further_attempt_at_the_end_of_t
 
 
 @each_end
-@pytest.mark.short(1)
 def test_the_exit_waits_for_a_slow_handler(program):
     ended = run(program.format("finish_during_exit"))
     assert (ended.stdout, "the exit no longer waits" in ended.stderr) == ("finished\n", False)

@@ -8,11 +8,19 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.versions.sets import Program
+from tests.versions.sets import SET_VARIABLE, Program, VersionSet
 
 
 class CannotInstall(Exception):
     """The text says why, and what to do."""
+
+
+def install_set(versions: VersionSet) -> dict[str, str]:
+    """Return the variables that make the tests use the servers of the set."""
+    os.umask(0o022)  # The databases may run as other users.
+    folders = {each.variable: str(install_program(each)) for each in versions.servers if each.packages}
+    numbers = {each.variable: each.version for each in versions.servers if not each.packages}
+    return folders | numbers | {SET_VARIABLE: versions.name}
 
 
 def install_program(program: Program) -> Path:

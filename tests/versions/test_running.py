@@ -4,14 +4,13 @@ import os
 
 import pytest
 
-from tests.versions.plugin import chosen_set
-from tests.versions.sets import INSTALLED_SERVERS
+from tests.versions.sets import INSTALLED_SERVERS, SET_VARIABLE, SETS
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.ci]
 
 
 def pytest_generate_tests(metafunc):
-    if chosen := chosen_set(metafunc.config):
+    if chosen := SETS.get(os.environ.get(SET_VARIABLE)):
         servers = chosen.servers
     else:
         # Outside of CI, the installed servers may have any version.

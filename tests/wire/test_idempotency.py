@@ -14,7 +14,7 @@ from acemq.core.transport import Outgoing, Settlement, Verb
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.running import idempotency_of_step
 from tests.stores.places import Place, movable_place
-from tests.support.suites import full_cases
+from tests.support.tiers import full_after
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values
 
@@ -22,8 +22,7 @@ IDEMPOTENCY = Suite("idempotency")
 PLACE: ContextVar[Place] = ContextVar("place")
 
 
-@pytest.mark.short
-@pytest.mark.parametrize("kind", ["memory", "redis", "sqlite", *full_cases("postgresql", "mariadb")])
+@pytest.mark.parametrize("kind", full_after(3, ["memory", "redis", "sqlite", "postgresql", "mariadb"]))
 @IDEMPOTENCY.parametrize
 async def test_idempotency(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     async with movable_place(kind, request, tmp_path) as place:

@@ -9,9 +9,12 @@ from acemq import Ack, MovableClock, PartitionFailure, RetryPolicy, Topology, To
 from acemq.core.topology import Finding, classic_retry_queue, retry_topology
 from acemq.engine.connection.helper_queues import HelperQueues
 from acemq.transports.memory import MemoryBroker, Profile
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
-ON_EACH_BROKER = pytest.mark.parametrize("url", ["memory", "sqlite", "postgres", "rabbit", "redis"], indirect=True)
+ON_EACH_BROKER = pytest.mark.parametrize(
+    "url", full_after(1, ["memory", "sqlite", "postgres", "rabbit", "redis"]), indirect=True
+)
 
 
 @pytest.fixture
@@ -81,7 +84,7 @@ async def test_the_health_names_each_loss_of_the_last_hour(name):
     assert detail.endswith("Also lost in the last hour: 'orders.dlq'")
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbit"], indirect=True)
+@pytest.mark.parametrize("url", full_after(1, ["memory", "rabbit"]), indirect=True)
 async def test_a_retry_waits_in_the_broker_after_its_queue_has_vanished(mq, other, name, diagnostics):
     waiting = f"{name}.retry.1m.quorum"
     async with mq.consume(name, int, lambda number: Ack.retry("away"), retry=RetryPolicy.delays(60)) as consumer:
@@ -103,7 +106,7 @@ def test_a_classic_retry_queue_in_place_of_the_quorum_one_is_declared_again_as_i
     assert (again.name, again.type, again.arguments) == (classic.name, classic.type, classic.arguments)
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbit"], indirect=True)
+@pytest.mark.parametrize("url", full_after(1, ["memory", "rabbit"]), indirect=True)
 @pytest.mark.parametrize("count", [1, 3])
 async def test_a_delayed_send_succeeds_after_its_delay_queue_has_vanished(mq, other, name, diagnostics, count):
     await mq.send(name, 0, delay=3_700)

@@ -131,7 +131,7 @@ async def test_a_handler_may_take_a_union(mq: AceMQ, queue: str, takes: object) 
         await until(lambda: seen == [7])
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_handler_that_takes_a_union_of_other_payloads_is_refused(mq: AceMQ, queue: str) -> None:
     async def handle(order): ...
 

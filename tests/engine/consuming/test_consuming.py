@@ -66,7 +66,7 @@ async def test_no_more_handlers_than_concurrency_and_no_more_held_than_prefetch(
     assert most == 10
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize(("prefetch", "concurrency"), [(1, 1), (9, 9), (50, 10)])
 async def test_a_small_prefetch_lowers_the_default_of_concurrency(mq, queue, prefetch, concurrency):
     async with mq.consume(queue, int, lambda message: None, prefetch=prefetch) as consumer:

@@ -158,7 +158,7 @@ async def test_an_expiry_beyond_every_date_means_never(mq: AceMQ, queue: str, ex
 # Priority
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize("url", ["memory", "sqlite", "rabbit_url", "redis_url"])
 async def test_a_dead_letter_keeps_its_priority_for_a_replay(url, name, request, tmp_path):
     local = {"memory": "memory://", "sqlite": f"sqlite:///{tmp_path}/broker.db"}

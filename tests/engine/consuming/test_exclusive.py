@@ -27,6 +27,7 @@ from acemq.transports.rabbitmq.delivery_channel import ConsumerChannel
 from acemq.transports.rabbitmq.subscription import ACQUIRE_RETRY_SECONDS
 from tests.services import RabbitMQ
 from tests.support.proxy import WAYS, Proxy
+from tests.support.tiers import full_after
 from tests.support.virtual_time import is_virtual
 from tests.support.waiting import LIMIT_SECONDS, NEVER, QUICK, until, until_async
 from tests.transports.rabbitmq.helpers import suspend_leader
@@ -120,8 +121,7 @@ async def test_one_that_stands_by_opens_pauses_and_closes_at_once(url: str, mq: 
         await until(lambda: owner.counters.acked == 1)
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("while_subscribing", [False, True])
+@pytest.mark.parametrize("while_subscribing", full_after(1, [False, True]))
 async def test_on_rabbitmq_a_paused_standby_leaves_the_queue_to_others(
     rabbit_url, name, watched, monkeypatch, while_subscribing
 ):

@@ -18,6 +18,7 @@ from acemq.core.transport import Delivery
 from acemq.engine.consuming.receiving.due import has_expired
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.sql import deliveries
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
@@ -313,7 +314,7 @@ async def test_a_server_whose_clock_is_behind_expires_no_fresh_message(tmp_path,
 # Where the broker has an expiry, and its rungs may carry none
 
 
-@pytest.fixture(params=["memory", "rabbitmq"])
+@pytest.fixture(params=full_after(1, ["memory", "rabbitmq"]))
 async def with_rungs(request: pytest.FixtureRequest, name: str) -> AsyncIterator[tuple[AceMQ, str]]:
     broker = MemoryBroker.named(name, profile=Profile.RABBITMQ)
     url = f"memory://{broker.name}" if request.param == "memory" else request.getfixturevalue("rabbit_url")

@@ -10,6 +10,7 @@ import pytest
 import acemq
 from acemq import Message, RetryPolicy, Topology
 from acemq.transports.memory import MemoryBroker, Profile
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 
@@ -50,17 +51,17 @@ async def handled_by_another(url: str, queue: str, *, all_fail: bool) -> list[tu
     return sorted(got)
 
 
-@pytest.mark.parametrize("url", ["memory", "sqlite", "rabbitmq"], indirect=True)
+@pytest.mark.parametrize("url", full_after(1, ["memory", "sqlite", "rabbitmq"]), indirect=True)
 async def test_what_was_not_started_goes_to_others_while_a_handler_still_runs(url: str, name: str) -> None:
     assert await handled_by_another(url, name, all_fail=False) == [(number, 1) for number in range(1, 10)]
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)
+@pytest.mark.parametrize("url", full_after(1, ["memory", "rabbitmq"]), indirect=True)
 async def test_what_waits_for_a_retry_goes_to_others_while_a_handler_still_runs(url: str, name: str) -> None:
     assert await handled_by_another(url, name, all_fail=True) == [(number, 1) for number in range(1, 10)]
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)
 @pytest.mark.parametrize("exclusive", [False, True])
 async def test_no_number_of_stops_makes_a_message_a_dead_letter(url: str, name: str, exclusive: bool) -> None:

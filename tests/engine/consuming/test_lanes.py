@@ -35,6 +35,7 @@ from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.port import MemoryTransport
 from tests.engine.consuming.crashing import crash
 from tests.support.plain_connection import mq as mq
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
@@ -85,8 +86,8 @@ async def queue(place: str, mq: AceMQ, name: str) -> AsyncIterator[str]:
             await mq.delete(each)
 
 
-on_every_transport = pytest.mark.parametrize("place", EVERYWHERE)
-on_memory_and_rabbitmq = pytest.mark.parametrize("place", ["memory", "memory, as RabbitMQ", "rabbitmq"])
+on_every_transport = pytest.mark.parametrize("place", full_after(len(MEMORY), EVERYWHERE))
+on_memory_and_rabbitmq = pytest.mark.parametrize("place", full_after(1, ["memory", "memory, as RabbitMQ", "rabbitmq"]))
 
 
 def lane_of(message: Message[Any], queue: str) -> str:

@@ -53,7 +53,7 @@ def described(mq, name):
     return mq.ordered(name, int).partitions(1).keyed_by(lambda number: "all")
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("handler", "has_claims", "again"),
     [("in_thread", False, [1]), ("in_thread", True, []), ("ignoring_cancellation", False, [1])],
@@ -77,7 +77,7 @@ async def test_a_stop_keeps_the_partition_until_the_handler_ends(mq, name, slow,
     assert slow.applied == [("old", 1), *(("new", number) for number in [*again, 2, 3])]
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_connection_that_closes_gives_up_the_partition_and_keeps_the_claim(url, mq, name, slow):
     store, ledger = MemoryIdempotencyStore(), await described(mq, name).declare()
     claims = acemq.Idempotency(store=store, put_back_after=timedelta(milliseconds=10))

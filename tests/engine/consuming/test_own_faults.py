@@ -28,6 +28,7 @@ from acemq.core import transport as port
 from acemq.engine.connection import runtime_of
 from acemq.patterns.ordered import sharing
 from acemq.transports.memory import MemoryBroker, Profile, raises
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 
@@ -117,8 +118,7 @@ class FirstCallIsCancelled:
         return ended_by_cancellation
 
 
-@pytest.mark.parametrize("verb", ["claim", "confirm", "get"])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("verb", full_after(1, ["claim", "confirm", "get"]))
 async def test_a_store_whose_call_was_cancelled_by_others_leaves_no_worker_and_no_message_behind(verb: str) -> None:
     handled: list[int] = []
     codec = ClaimCheckCodec(JsonCodec(), FirstCallIsCancelled(MemoryPayloadStore(), verb), threshold=0)

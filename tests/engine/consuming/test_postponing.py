@@ -45,7 +45,6 @@ async def test_postponements_do_not_count_towards_the_delivery_limit(mq):
     assert (await settle_next(mq, Ack.accept())).acked == 1
 
 
-@pytest.mark.short(1)
 async def test_deliveries_without_an_outcome_still_count_after_postponements(mq):
     await postpone(mq)
     async with mq.consume("q", str, lambda message: Ack.release(), max_deliveries=3) as consumer:

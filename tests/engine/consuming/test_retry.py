@@ -387,7 +387,6 @@ async def test_twenty_copies_that_meet_one_blip_are_all_tried_again_after_a_seco
         assert (await mq.depth("q.dlq")).ready == 20
 
 
-@pytest.mark.short(1)
 async def test_a_copy_that_has_not_landed_for_days_is_still_tried_every_thirty_seconds(
     mq: AceMQ, clock: MovableClock, broker: MemoryBroker
 ) -> None:

@@ -26,6 +26,7 @@ from acemq import (
 from acemq.engine.connection import blocked_loop, runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.real_time  # a thread makes the checks, by the real clock
@@ -179,10 +180,15 @@ async def test_a_link_lost_by_a_blocked_event_loop_is_not_blamed_on_the_broker(
         await until(lambda: mq.state.phase == "connected")
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("cause", "reason"),
-    [("claim", "another consumer has its idempotency claim"), ("failure", "tried again in its place: no such account")],
+    full_after(
+        1,
+        [
+            ("claim", "another consumer has its idempotency claim"),
+            ("failure", "tried again in its place: no such account"),
+        ],
+    ),
 )
 @pytest.mark.usefixtures("overlooks_blocks")
 async def test_a_partition_that_waits_without_a_halt_names_its_message(name, said, cause, reason):

@@ -31,6 +31,7 @@ from acemq import (
 from acemq.engine.connection import runtime_of
 from acemq.engine.publishing.pending import MAX_WINDOW_BYTES
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.virtual_time import is_virtual
 from tests.support.waiting import LIMIT_SECONDS, until
 
@@ -382,8 +383,7 @@ async def test_a_publisher_names_exchange_key_and_class_once(mq: AceMQ, queue: s
     ]
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("mixed", [False, True])
+@pytest.mark.parametrize("mixed", full_after(1, [False, True]))
 async def test_the_loop_turns_while_a_batch_of_large_messages_is_encoded(name: str, mixed: bool) -> None:
     turn, at = 0, list[int]()
 

@@ -11,6 +11,7 @@ from acemq.engine.connection import runtime_of
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.faults import delay
 from tests.engine.telemetry.recorded import points, reader, spans  # noqa: F401
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 ENVELOPE = Envelope.of("order", headers={"tenant": "a"})
@@ -73,9 +74,8 @@ def record_writes(mq):
     return written
 
 
-@pytest.mark.short(3)
 @pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ, Profile.AWS], ids=lambda profile: profile.name)
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", full_after(1, WAYS))
 async def test_an_interceptor_that_does_nothing_changes_no_result_message_or_span(name, spans, way, profile):  # noqa: F811
     cases = [("orders", "text", options) for options in OPTIONS]
     cases += [("orders", object(), {}), ("missing", "text", {}), ("", "text", {})]

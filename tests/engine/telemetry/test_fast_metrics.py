@@ -27,6 +27,7 @@ from acemq.jobs import Jobs
 from tests.engine.telemetry.meters import points
 from tests.engine.telemetry.meters import provide as provide
 from tests.engine.telemetry.meters import sdk_calls as sdk_calls
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 DELTA = dict.fromkeys((Counter, Histogram), AggregationTemporality.DELTA)
@@ -117,8 +118,7 @@ SETTINGS = {
 }
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize(("view", "aggregation"), SETTINGS.values(), ids=SETTINGS)
+@pytest.mark.parametrize(("view", "aggregation"), full_after(1, SETTINGS.values()), ids=SETTINGS)
 def test_readers_that_collect_at_different_times_get_what_the_sdk_would_give_them(provide, view, aggregation):
     def collected(instruments_of):
         readers = [InMemoryMetricReader(temporality, aggregation) for temporality in (None, DELTA, DELTA)]

@@ -39,6 +39,7 @@ from acemq.transports.memory import MemoryBroker, raises
 from tests.engine.telemetry.recorded import named, points
 from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 
@@ -296,8 +297,7 @@ async def test_an_unroutable_publish_ends_its_span_as_an_error(
     assert span.attributes["error.type"] == f"{UnroutableError.__module__}.UnroutableError"
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("error_text", [True, False])
+@pytest.mark.parametrize("error_text", full_after(1, [True, False]))
 async def test_each_attempt_that_raises_is_an_error_with_its_type(spans, error_text):
     secret, twice = "amy@example.org", RetryPolicy.fixed(2, timedelta())
 

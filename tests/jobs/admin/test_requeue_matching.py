@@ -11,6 +11,7 @@ from acemq.jobs import Actor, DeadReason, JobFilter, Jobs, Place
 from acemq.jobs.values import Requeue
 from acemq.ops.jobs import bulk_jobs
 from tests.jobs.databases import DATABASES, job_store, new_database
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 GROUP = 'a%"é\\_'
@@ -38,7 +39,7 @@ class Endpoint:
         return [each.id for each in handles]
 
 
-@pytest.fixture(params=["memory", *DATABASES, "redis"])
+@pytest.fixture(params=full_after(1, ["memory", *DATABASES, "redis"]))
 def store(request, name):
     if request.param == "memory":
         return MemoryJobStore()

@@ -22,7 +22,7 @@ async def kill_one_worker_at_each_step(cluster):
         await cluster.worked_off()
 
 
-@on(*DATABASES, full=["redis"])
+@on(*DATABASES, "redis")
 async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempotent_ones(cluster):
     """JC-01, JC-02"""
     once = [await cluster.tasks.once.options(queue=step).enqueue() for step in STEPS]
@@ -48,7 +48,7 @@ async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempote
         assert [each.outcome for each in await cluster.jobs.store.attempts(end.id)] == ["lost"] * (end.attempt - 1)
 
 
-@on("sqlite", full=SERVERS)
+@on("sqlite", *SERVERS)
 async def test_work_with_finish_in_is_done_once_wherever_its_worker_is_killed(cluster):
     """JC-10"""
     handles = [await cluster.tasks.pay.options(queue=step).enqueue() for step in STEPS]
@@ -60,7 +60,7 @@ async def test_work_with_finish_in_is_done_once_wherever_its_worker_is_killed(cl
 
 
 @pytest.mark.full
-@on("postgresql", full=("sqlite", "mariadb", "redis"))
+@on("postgresql", "sqlite", "mariadb", "redis")
 async def test_a_killed_worker_keeps_neither_dedupe_key_nor_idempotency_claim(cluster):
     """JC-40, JC-42"""
     tasks, key = cluster.tasks, Dedupe("sync-42", until=Until.DONE)

@@ -42,7 +42,7 @@ async def work_off_with_kills(cluster, moments):
     return killed
 
 
-@on(*DATABASES, full=["redis"])
+@on(*DATABASES, "redis")
 async def test_jobs_of_50_locks_run_in_order_and_never_two_at_once(cluster):
     """JC-42, JC-47."""
     locks = [f"account-{random.randrange(50)}" for _ in range(LOCKED_JOBS)]
@@ -68,7 +68,7 @@ async def test_jobs_of_50_locks_run_in_order_and_never_two_at_once(cluster):
             assert (ends.get((one.id, one.deliveries)) or killed[one.pid]) < following.at
 
 
-@on(*DATABASES, full=["redis"])
+@on(*DATABASES, "redis")
 async def test_in_a_graph_of_1_000_exactly_the_dependants_of_ten_failed_jobs_are_dead(cluster):
     """JC-02."""
     dice, failing, doomed, after = random.Random(7), set(), set(), []

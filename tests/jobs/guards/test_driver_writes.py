@@ -25,6 +25,7 @@ from acemq.jobs import JobContext, Jobs
 from acemq.testing import override_dependencies
 from tests.jobs.cluster import end_of
 from tests.jobs.guards.entries import is_refused
+from tests.support.tiers import full_after
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
 READ = "SELECT side FROM entries"
@@ -120,25 +121,22 @@ def books(driver, request):
     return books
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 @pytest.mark.parametrize("around", [{}, {"before": [CREDIT]}, {"after": ["commit"]}], ids=str)
-@pytest.mark.short(3)
 async def test_a_step_that_leaves_its_write_open_is_refused(books, around):
     assert await books.fail_after(**around) == REFUSED
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 @pytest.mark.parametrize(
     ("step", "entries"), [([DEBIT, "commit"], ["debit"]), ([DEBIT, "rollback"], []), ([READ, "commit"], [])], ids=str
 )
-@pytest.mark.short(3)
 async def test_a_step_that_ends_its_transaction_is_recorded(books, step, entries):
     assert await books.fail_after(step=step) == ("succeeded", entries)
 
 
-@pytest.mark.parametrize("driver", [each for each in DRIVERS if each != "asyncmy"])
+@pytest.mark.parametrize("driver", full_after(1, [each for each in DRIVERS if each != "asyncmy"]))
 @pytest.mark.parametrize("before", [[], [READ]], ids=str)
-@pytest.mark.short(3)
 async def test_a_step_that_only_reads_is_recorded(books, before):
     assert await books.fail_after(before=before, step=[READ]) == ("succeeded", [])
 
@@ -148,14 +146,15 @@ async def test_a_read_counts_where_the_database_only_says_that_a_transaction_is_
     assert await books.fail_after(step=[READ]) == REFUSED
 
 
-@pytest.mark.parametrize("driver", ["asyncpg", "async psycopg", "psycopg", "psycopg2"])
-@pytest.mark.parametrize("lock", [f"{READ} FOR UPDATE", "SELECT pg_advisory_xact_lock(7)", "LOCK TABLE entries"])
-@pytest.mark.short(2)
+@pytest.mark.parametrize("driver", full_after(1, ["asyncpg", "async psycopg", "psycopg", "psycopg2"]))
+@pytest.mark.parametrize(
+    "lock", full_after(2, [f"{READ} FOR UPDATE", "SELECT pg_advisory_xact_lock(7)", "LOCK TABLE entries"])
+)
 async def test_a_step_that_leaves_a_lock_on_postgresql_is_refused(books, lock):
     assert await books.fail_after(step=[lock]) == REFUSED
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 async def test_a_step_without_the_connection_may_run_while_its_task_has_written(books):
     async def handler(job: JobContext, connection=Depends(books.database)):
         await execute(connection, DEBIT)
@@ -165,7 +164,7 @@ async def test_a_step_without_the_connection_may_run_while_its_task_has_written(
     assert await books.run(handler) == BOOKED
 
 
-@pytest.mark.parametrize("driver", ["sqlite3", *PLAIN])
+@pytest.mark.parametrize("driver", full_after(1, ["sqlite3", *PLAIN]))
 @pytest.mark.parametrize("given", ["connection", "cursor", "repository"])
 async def test_the_step_of_a_plain_task_is_refused_whatever_leads_it_to_the_connection(books, driver, given):
     def handler(job: JobContext, connection=Depends(books.database)):
@@ -180,7 +179,7 @@ async def test_the_step_of_a_plain_task_is_refused_whatever_leads_it_to_the_conn
     assert await books.run(handler) == REFUSED
 
 
-@pytest.mark.parametrize("driver", ["sqlite3", "psycopg2"])
+@pytest.mark.parametrize("driver", full_after(1, ["sqlite3", "psycopg2"]))
 async def test_a_connection_that_the_task_has_opened_itself_counts_if_the_step_gets_it(books):
     async def handler(job: JobContext):
         with closing(books.connect()) as connection:
@@ -189,7 +188,7 @@ async def test_a_connection_that_the_task_has_opened_itself_counts_if_the_step_g
     assert await books.run(handler) == REFUSED
 
 
-@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+@pytest.mark.parametrize("driver", full_after(1, ["asyncpg", "psycopg"]))
 async def test_a_test_may_keep_its_own_transaction_open(books):
     def of_test():
         yield connection
@@ -214,7 +213,7 @@ async def test_only_a_write_counts_if_each_commit_begins_a_transaction(books, dr
     assert await books.fail_after(step=step, database=database) == outcome
 
 
-@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("driver", full_after(1, ["psycopg", "psycopg2"]))
 async def test_a_copy_is_refused_like_any_write(books, driver):
     async def book(connection):
         if driver == "psycopg2":

@@ -19,6 +19,7 @@ from acemq import Depends, MemoryJobStore, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.worker.guards.step_inputs import given_to
 from tests.jobs.guards.entries import is_refused
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS
 
 HIDDEN = ContextVar("hidden")
@@ -69,9 +70,8 @@ async def fail(*databases):
     raise OSError("the bank did not answer")
 
 
-@pytest.mark.short(3)
 @pytest.mark.parametrize("writer", [None, "handler", "failed step"])
-@pytest.mark.parametrize("is_caught", [False, True])
+@pytest.mark.parametrize("is_caught", full_after(1, [False, True]))
 async def test_the_cleanup_waits_for_a_step_however_it_reaches_a_dependency(sim, database, writer, is_caught):
     is_closed = []
 
@@ -94,7 +94,6 @@ async def test_the_cleanup_waits_for_a_step_however_it_reaches_a_dependency(sim,
     assert (is_closed, (await handle.get()).state) == ([False], "succeeded" if is_caught else "dead")
 
 
-@pytest.mark.short(1)
 async def test_a_late_step_that_leaves_a_write_is_refused_before_the_commit(sim, engine, database):
     def committing(value=Depends(database)):
         yield value

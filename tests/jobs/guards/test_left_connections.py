@@ -23,6 +23,7 @@ from acemq._guards.handlers import cleanup_wait, left_work
 from acemq._guards.resources import is_busy
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.cluster import end_of
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until
 
 DEBIT, CREDIT = (f"INSERT INTO entries VALUES ('{side}')" for side in ("debit", "credit"))
@@ -119,7 +120,7 @@ def bank(driver, request, tmp_path, caplog, monkeypatch):
         bank.go_on.set()
 
 
-@pytest.mark.parametrize("driver", ["psycopg", "pymysql", "psycopg block"])
+@pytest.mark.parametrize("driver", full_after(1, ["psycopg", "pymysql", "psycopg block"]))
 @pytest.mark.parametrize(("first", "entries"), [(DEBIT, []), (READ, ["credit"])], ids=["write", "read"])
 async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, driver, first, entries):
     async def handler(connection=Depends(bank.database)):
@@ -132,7 +133,7 @@ async def test_a_thread_commits_only_if_no_write_was_open_at_the_failure(bank, d
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", [*SERVER_DRIVERS, "psycopg block"])
+@pytest.mark.parametrize("driver", full_after(1, [*SERVER_DRIVERS, "psycopg block"]))
 async def test_a_hanging_thread_loses_its_connection_and_the_error_stands(bank, driver):
     async def handler(connection=Depends(bank.database)):
         with suppress(TimeoutError):
@@ -147,7 +148,7 @@ async def test_a_hanging_thread_loses_its_connection_and_the_error_stands(bank, 
         assert bank.entries() == ["debit"]
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 @pytest.mark.parametrize(("first", "state"), [(DEBIT, "dead"), ("SELECT 1", "succeeded")])
 async def test_the_error_of_a_thread_fails_a_success_only_after_a_write(bank, first, state):
     async def handler(connection=Depends(bank.database)):
@@ -157,9 +158,8 @@ async def test_the_error_of_a_thread_fails_a_success_only_after_a_write(bank, fi
     assert ((await bank.run(handler)).state, bank.entries()) == (state, [])
 
 
-@pytest.mark.parametrize("driver", ["aiosqlite", "asyncmy", "asyncpg", "psycopg", "sqlalchemy"])
-@pytest.mark.parametrize("case", ["raised", "caught", "only read"])
-@pytest.mark.short(3)
+@pytest.mark.parametrize("driver", full_after(1, ["aiosqlite", "asyncmy", "asyncpg", "psycopg", "sqlalchemy"]))
+@pytest.mark.parametrize("case", full_after(2, ["raised", "caught", "only read"]))
 async def test_a_task_leaves_all_of_its_work_or_none(bank, driver, case, request, tmp_path):
     async def database():
         async with AsyncExitStack() as stack:
@@ -226,7 +226,7 @@ async def leave_thread(bank, function, *args):
     call.cancel()
 
 
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 async def test_the_thread_of_a_failed_step_hinders_no_commit_of_a_parallel_step(bank, caplog):
     async def handler(job: JobContext, connection=Depends(bank.database)):
         async def book():
@@ -360,7 +360,7 @@ async def test_a_statement_ends_with_its_connection_and_the_error_stands(bank, d
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 async def test_a_committed_success_stands_beside_a_late_thread(bank):
     async def handler(connection=Depends(bank.database)):
         connection.cursor().execute(DEBIT)
@@ -399,7 +399,7 @@ async def test_no_other_connection_of_a_pool_is_closed(bank):
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", SERVER_DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, SERVER_DRIVERS))
 async def test_a_late_thread_finishes_in_autocommit_mode(bank, driver):
     async def handler(connection=Depends(bank.database)):
         await bank.time_out(connection)
@@ -413,7 +413,7 @@ async def test_a_late_thread_finishes_in_autocommit_mode(bank, driver):
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("driver", full_after(1, ["psycopg", "psycopg2"]))
 async def test_a_wait_for_the_lock_of_another_dependency_ends_deep_in_a_service(bank, monkeypatch):
     def service():
         with bank.connect() as other:
@@ -432,7 +432,7 @@ async def test_a_wait_for_the_lock_of_another_dependency_ends_deep_in_a_service(
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, DRIVERS))
 @pytest.mark.parametrize("shape", ["handler", "step"])
 async def test_a_late_thread_finishes_if_its_handler_may_still_commit(bank, shape):
     async def handler(job: JobContext, connection=Depends(bank.database)):
@@ -444,7 +444,7 @@ async def test_a_late_thread_finishes_if_its_handler_may_still_commit(bank, shap
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
+@pytest.mark.parametrize("driver", full_after(1, ["psycopg", "pymysql"]))
 async def test_the_next_user_commits_no_half_if_the_dependency_has_no_rollback(bank):
     def database():
         yield bank.connection
@@ -556,7 +556,7 @@ async def test_threads_lose_all_of_their_connections_or_none(bank, case):
     assert bank.entries() == ["debit", "credit"]
 
 
-@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
+@pytest.mark.parametrize("driver", full_after(1, ["psycopg", "pymysql"]))
 async def test_no_rollback_hits_another_user_of_a_shared_connection(bank, caplog, monkeypatch):
     def database():
         yield bank.connection
@@ -574,7 +574,7 @@ async def test_no_rollback_hits_another_user_of_a_shared_connection(bank, caplog
 
 
 @pytest.mark.usefixtures("no_wait")
-@pytest.mark.parametrize("driver", SERVER_DRIVERS)
+@pytest.mark.parametrize("driver", full_after(1, SERVER_DRIVERS))
 async def test_no_rollback_hits_a_silent_handler_with_the_same_connection(bank):
     def database():
         yield bank.connection

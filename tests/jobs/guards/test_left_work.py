@@ -27,6 +27,7 @@ from acemq.engine.dependencies import is_success
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.cluster import end_of
 from tests.jobs.guards.entries import Entry
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until
 
 TWICE = RetryPolicy.fixed(2, 0)
@@ -477,10 +478,13 @@ async def test_a_success_does_not_wait_for_a_task_that_waits_for_its_commit(jobs
 
 @pytest.mark.parametrize(
     ("server", "driver", "slow", "running"),
-    [
-        ("postgres_url", "postgresql+psycopg", "pg_sleep", "SELECT query FROM pg_stat_activity"),
-        ("mariadb_url", "mysql+pymysql", "sleep", "SELECT info FROM information_schema.processlist"),
-    ],
+    full_after(
+        1,
+        [
+            ("postgres_url", "postgresql+psycopg", "pg_sleep", "SELECT query FROM pg_stat_activity"),
+            ("mariadb_url", "mysql+pymysql", "sleep", "SELECT info FROM information_schema.processlist"),
+        ],
+    ),
     ids=["psycopg", "pymysql"],
 )
 async def test_a_statement_that_outlasts_the_wait_is_interrupted(jobs, ledger, request, server, driver, slow, running):
@@ -824,8 +828,7 @@ async def test_the_fatal_error_of_a_step_does_not_keep_its_cancelled_branch_aliv
 
 
 @pytest.mark.usefixtures("no_wait", "ledger")
-@pytest.mark.parametrize("has_second", [False, True])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("has_second", full_after(1, [False, True]))
 async def test_only_a_possible_deadlock_is_interrupted_and_that_spoils_a_success(jobs, postgres_url, has_second):
     def database():
         with psycopg.connect(postgres_url) as first, psycopg.connect(postgres_url) as second:

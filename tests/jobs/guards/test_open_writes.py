@@ -18,6 +18,7 @@ from acemq.jobs import JobContext, Jobs, current_job
 from acemq.testing import override_dependencies
 from tests.jobs.guards.entries import Base, Entry, fail_once, is_refused
 from tests.jobs.program import AT_ONCE
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 
@@ -438,9 +439,8 @@ async def test_a_step_that_loads_a_collection_has_not_changed_it(run):
 
 
 @pytest.mark.parametrize("commits", ["session", "savepoint", "nothing"])
-@pytest.mark.parametrize("mode", ["create_savepoint", "conditional_savepoint"])
-@pytest.mark.parametrize("closes", [True, False])
-@pytest.mark.short(3)
+@pytest.mark.parametrize("mode", full_after(1, ["create_savepoint", "conditional_savepoint"]))
+@pytest.mark.parametrize("closes", full_after(1, [True, False]))
 async def test_a_step_may_commit_into_the_transaction_of_a_test(sim, commits, closes, mode):
     async def session():
         with joined if closes else nullcontext():
@@ -553,10 +553,13 @@ async def test_a_write_counts_in_any_dependency_unless_it_commits_by_itself(sim,
 
 @pytest.mark.parametrize(
     ("server", "driver"),
-    [
-        *(("postgres_url", f"postgresql+{each}") for each in ("psycopg", "psycopg2")),
-        ("mariadb_url", "mysql+pymysql"),
-    ],
+    full_after(
+        1,
+        [
+            *(("postgres_url", f"postgresql+{each}") for each in ("psycopg", "psycopg2")),
+            ("mariadb_url", "mysql+pymysql"),
+        ],
+    ),
 )
 @pytest.mark.parametrize("locker", ["step", "task"])
 async def test_a_lock_of_the_step_is_refused_and_one_of_its_task_is_not(sim, request, server, driver, locker):

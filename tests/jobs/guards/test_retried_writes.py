@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 from acemq import Depends, RetryPolicy
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.guards.entries import Base, Entry
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until_async
 
 SESSION = ContextVar("session")
@@ -61,8 +62,7 @@ async def final_state(sim, task):
 @pytest.mark.parametrize("pause", [0, 5])
 @pytest.mark.parametrize("has_sibling", [False, True])
 @pytest.mark.parametrize(("failures", "expected"), [(2, ("succeeded", 30)), (3, ("dead", 0))])
-@pytest.mark.parametrize("given", ["session", "object", "nothing"])
-@pytest.mark.short(6)
+@pytest.mark.parametrize("given", full_after(1, ["session", "object", "nothing"]))
 async def test_only_the_attempt_that_succeeds_is_committed(
     sim, engine, session, given, failures, expected, has_sibling, pause
 ):
@@ -167,9 +167,8 @@ ACTS = {
 }
 
 
-@pytest.mark.short(3)
 @pytest.mark.parametrize("act", ACTS)
-@pytest.mark.parametrize("has_handler_written", [False, True])
+@pytest.mark.parametrize("has_handler_written", full_after(1, [False, True]))
 async def test_a_retry_waits_if_a_transaction_is_open(is_retried_in_run, session, engine, act, has_handler_written):
     prepare = (lambda session: session.add(Entry(cents=1))) if has_handler_written else id
     is_in_run = await is_retried_in_run(session, ACTS[act], prepare=prepare)
@@ -225,24 +224,26 @@ def driver():
 
 @pytest.mark.parametrize(
     ("dependency", "act", "expected"),
-    [
-        (gateway, id, True),
-        (gateway, lambda each: each.unsent.append(1), False),
-        (gateway, lambda each: each.unsent.append(each.sent.pop()), False),
-        (gateway, lambda each: each.totals.update(EUR=5), False),
-        (lambda: {"currency": "EUR"}, id, True),
-        (lambda: list(range(5000)), lambda each: each.pop(), False),
-        (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
-        (hidden_transaction, id, False),
-        (driver, id, False),
-        (lambda: WithoutHash("Ledger", (), {})(), id, False),
-        (lambda: Repository(Proxy()), id, False),
-        (plain_client, httpx.Client.close, False),
-        (Session, id, True),
-        (Session, lambda each: each.info.update(events=[5]), False),
-    ],
+    full_after(
+        3,
+        [
+            (gateway, id, True),
+            (gateway, lambda each: each.unsent.append(1), False),
+            (gateway, lambda each: each.unsent.append(each.sent.pop()), False),
+            (gateway, lambda each: each.totals.update(EUR=5), False),
+            (lambda: {"currency": "EUR"}, id, True),
+            (lambda: list(range(5000)), lambda each: each.pop(), False),
+            (lambda: Repository(StringIO()), lambda each: each.session.write("5"), False),
+            (hidden_transaction, id, False),
+            (driver, id, False),
+            (lambda: WithoutHash("Ledger", (), {})(), id, False),
+            (lambda: Repository(Proxy()), id, False),
+            (plain_client, httpx.Client.close, False),
+            (Session, id, True),
+            (Session, lambda each: each.info.update(events=[5]), False),
+        ],
+    ),
 )
-@pytest.mark.short(3)
 async def test_a_retry_stays_in_its_run_if_the_dependencies_are_unchanged(is_retried_in_run, dependency, act, expected):
     assert await is_retried_in_run(dependency, act) == expected
 

@@ -18,6 +18,7 @@ from acemq.jobs.worker.workflow.journal import Journal
 from tests.jobs.guards.entries import Base, Entry, fail_once
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
@@ -235,8 +236,7 @@ async def test_the_time_limit_ends_a_step_that_was_left_waiting_for_the_lock_of_
 
 
 @pytest.mark.parametrize("first_use", ["add", "execute", "change"])
-@pytest.mark.parametrize("way", ["argument", "closure", "method", "slots", "dict"])
-@pytest.mark.short(3)
+@pytest.mark.parametrize("way", full_after(1, ["argument", "closure", "method", "slots", "dict"]))
 async def test_a_failed_step_does_not_cut_the_transaction_of_another_in_two(sim, first_use, way):
     engine = create_engine("sqlite://")
     Base.metadata.create_all(engine)

@@ -10,9 +10,10 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from acemq import App, Depends, RetryPolicy, Topology
 from tests.jobs.databases import DATABASES, async_engine, execute, new_database, sync_engine
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT
 
-on_each_database = pytest.mark.parametrize("url", DATABASES, indirect=True)
+on_each_database = pytest.mark.parametrize("url", full_after(1, DATABASES), indirect=True)
 of_each_kind = pytest.mark.parametrize("kind", ["async", "plain"])
 
 

@@ -10,6 +10,7 @@ from acemq.jobs import JobContext, Jobs, current_job
 from tests.jobs.databases import async_engine
 from tests.jobs.once.conftest import entry
 from tests.jobs.once.roles import as_step_or_task, task_of
+from tests.support.tiers import full_after
 
 
 async def write_in_second_session(session):
@@ -26,9 +27,8 @@ MISTAKES = {
 }
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("role", ["step", pytest.param("task", marks=pytest.mark.full)])
-@pytest.mark.parametrize("text", MISTAKES)
+@pytest.mark.parametrize("text", full_after(1, MISTAKES))
 async def test_a_mistake_inside_ends_the_job(shop, role, text):
     @shop.app.once()
     async def book(label: str, session: AsyncSession = shop.session) -> str:
@@ -73,8 +73,7 @@ async def test_the_handler_cannot_take_a_result_that_is_too_large_for_a_refusal(
     assert ((await shop.run(flow)).reason, shop.entries()) == ("fatal", [])
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("store", ["file", "redis"])
+@pytest.mark.parametrize("store", full_after(1, ["file", "redis"]))
 async def test_a_job_store_elsewhere_is_refused(shop, store, tmp_path, request):
     book = shop.booking("async")
     url = request.getfixturevalue("redis_url") if store == "redis" else f"sqlite:///{tmp_path}/other.db"

@@ -12,6 +12,7 @@ from acemq.jobs import BlockingJobs, JobContext
 from acemq.testing import JobsHarness
 from tests.jobs.once.conftest import entry, of_each_kind
 from tests.jobs.once.roles import as_step_or_task, failing_once, task_of
+from tests.support.tiers import full_after
 
 DEADLOCK = "DO $$ BEGIN RAISE deadlock_detected; END $$"
 
@@ -28,9 +29,8 @@ def leave_commit_to_once(shop):
     shop.session, shop.plain_session = Depends(get_session), Depends(get_plain_session)
 
 
-@pytest.mark.short(1)
 @of_each_kind
-@pytest.mark.parametrize("role", ["step", "saga"])
+@pytest.mark.parametrize("role", full_after(1, ["step", "saga"]))
 async def test_a_task_keeps_its_once_as_a_step(shop, kind, role):
     leave_commit_to_once(shop)
     fail = failing_once()
@@ -73,9 +73,8 @@ async def test_a_direct_call_commits_the_session_that_it_has_opened(shop, kind, 
     assert (await call("b"), shop.entries()) == ("B", ["b"])
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize("role", ["task", "saga"])
+@pytest.mark.parametrize("role", full_after(1, ["task", "saga"]))
 async def test_the_repeat_after_a_deadlock_gets_unchanged_arguments(shop, role):
     @shop.app.once()
     async def book(labels: list[str], session: AsyncSession = shop.session) -> None:
@@ -90,7 +89,6 @@ async def test_the_repeat_after_a_deadlock_gets_unchanged_arguments(shop, role):
     assert (shop.calls, shop.entries()) == ([["a", "b"], ["a", "b"]], ["a", "b"])
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @of_each_kind
 @as_step_or_task

@@ -20,7 +20,6 @@ def saga_with(shop, last, **options):
     return shop.jobs.saga(saga, retry=RetryPolicy.fixed(2, 0), keep_result=60)
 
 
-@pytest.mark.short(1)
 @on_each_database
 @of_each_kind
 async def test_a_step_that_raises_a_timeout_has_not_happened(shop, kind):

@@ -16,11 +16,11 @@ from acemq.testing import JobsHarness, MessageHarness
 from tests.jobs.databases import execute
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
 from tests.jobs.once.roles import as_step_or_task, failing_once, task_of
+from tests.support.tiers import full_after
 
-on_servers = pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
+on_servers = pytest.mark.parametrize("url", full_after(1, ["postgresql", "mariadb"]), indirect=True)
 
 
-@pytest.mark.short(1)
 @on_each_database
 @of_each_kind
 @as_step_or_task
@@ -55,7 +55,6 @@ async def test_rows_messages_jobs_and_signals_of_a_failed_attempt_are_undone(sho
     assert [*shop.calls, await shop.jobs.signal(waiting.id, "paid")] == [True, True, False]
 
 
-@pytest.mark.short(1)
 @on_servers
 @as_step_or_task
 async def test_only_a_step_may_enqueue_into_a_store_without_transactions(shop, role):
@@ -115,11 +114,10 @@ async def test_enqueue_sync_in_a_coroutine_advises_no_thread(shop):
     assert (await shop.handle.result()).endswith("write `await task.enqueue(…)`")
 
 
-@pytest.mark.short(1)
 @on_each_database
 @of_each_kind
 @as_step_or_task
-@pytest.mark.parametrize("arrives", [True, False])
+@pytest.mark.parametrize("arrives", full_after(1, [True, False]))
 async def test_the_stored_record_decides_if_the_answer_to_the_commit_is_lost(shop, kind, role, arrives, monkeypatch):
     def lose_answer(session):
         connection = session.connection()
@@ -187,7 +185,6 @@ async def test_a_deadlock_is_no_failure_of_the_step(shop):
     assert (execute(shop.url, "SELECT n FROM sums"), len(shop.calls)) == ([2, 2], 3)
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @of_each_kind
 async def test_a_lost_connection_is_no_failure_of_the_step(shop, kind):
@@ -214,9 +211,8 @@ async def test_a_task_that_rejects_its_job_writes_nothing(shop):
     assert (job.reason, shop.entries()) == ("rejected", [])
 
 
-@pytest.mark.short(2)
 @of_each_kind
-@pytest.mark.parametrize("harness", ["jobs", "messages"])
+@pytest.mark.parametrize("harness", full_after(1, ["jobs", "messages"]))
 async def test_a_harness_gives_the_result_of_a_worker(shop, kind, harness):
     book = shop.booking(kind, failing_once())
     child = shop.jobs.task("child")(book)
@@ -240,7 +236,6 @@ async def test_a_harness_gives_the_result_of_a_worker(shop, kind, harness):
     assert shop.entries() == ["a", "child", "child", "n0", "n1"]
 
 
-@pytest.mark.short(1)
 @on_each_database
 @as_step_or_task
 async def test_jobs_without_an_app_need_no_inbox(shop, role):

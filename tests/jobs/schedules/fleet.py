@@ -10,16 +10,16 @@ from acemq import MemoryJobStore, MovableClock
 from acemq.jobs import Cron, JobContext, JobFilter, Jobs, Place
 from tests.jobs.databases import job_store
 from tests.jobs.schedules.reference import utc
+from tests.support.tiers import full_after
 
 SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 NO_TIMERS = {"heartbeat": 900 * DAY, "heartbeat_timeout": 2_700 * DAY, "recovery_interval": DAY, "poll": DAY}
 """A heartbeat that is under way while the clock jumps would tell a wrong time."""
 
 
-def on(*stores, full=()):
-    """Choose the stores of the fixture `fleet`. Default: memory and SQLite."""
-    rarely = [pytest.param(each, marks=pytest.mark.full) for each in full]
-    return pytest.mark.parametrize("fleet", [*stores, *rarely], indirect=True)
+def on(*stores):
+    """Choose the stores of the fixture `fleet`, of which `make test` runs the first. Default: memory and SQLite."""
+    return pytest.mark.parametrize("fleet", full_after(1, stores), indirect=True)
 
 
 def store_at(url, clock=None):

@@ -11,6 +11,7 @@ from acemq.jobs.schedules.declaring import change_of
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.ops.attention.schedules import check_schedule
 from acemq.testing import JobsHarness
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 NOT_DECLARED = "no running worker declares it; import its module in a worker's program, or remove it"
@@ -40,14 +41,16 @@ async def made(jobs, name):
     return sum(each.outcome == "made" for each in (await jobs.schedules.occurrences(name)).rows)
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("change", "cause"),
-    [
-        ({"task": "bill.v2"}, "names task 'bill.v2', which this program lacks"),
-        ({"function": with_token, "arguments": ["t"]}, "has arguments that do not fit task 'bill'"),
-        ({"scope": Scope.NODE, "node": "web-1"}, "this program has no node name"),
-    ],
+    full_after(
+        1,
+        [
+            ({"task": "bill.v2"}, "names task 'bill.v2', which this program lacks"),
+            ({"function": with_token, "arguments": ["t"]}, "has arguments that do not fit task 'bill'"),
+            ({"scope": Scope.NODE, "node": "web-1"}, "this program has no node name"),
+        ],
+    ),
 )
 async def test_a_schedule_that_a_rollback_has_stopped_is_reported_once(sim, caplog, change, cause):
     await deploy_and_stop(build(sim, "s", version=2, **change))

@@ -36,7 +36,7 @@ ALL = {"misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
         ({"overlap": Overlap.ALLOW}, "12:00:30", [11, 12], 1),
     ],
 )
-@on("memory", "sqlite", full=["redis"])
+@on("memory", "sqlite", "redis")
 async def test_asleep_for_three_hours(fleet, options, back_at, hours, missed):
     await fleet.go_to("01-01T09:00")
     await fleet.stop(await fleet.start("0 * * * *", **options))
@@ -50,7 +50,7 @@ async def test_asleep_for_three_hours(fleet, options, back_at, hours, missed):
     assert sum(f"has missed {missed} " in each.message for each in fleet.told) == 1
 
 
-@on("memory", "sqlite", full=["redis"])
+@on("memory", "sqlite", "redis")
 async def test_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_version(fleet):
     for version, time in enumerate(("07:29:50", "07:33:10", "07:35"), start=1):
         await fleet.go_to(f"01-01T{time}")
@@ -59,7 +59,7 @@ async def test_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_version(f
 
 
 @pytest.mark.full
-@on("memory", "sqlite", full=["redis"])
+@on("memory", "sqlite", "redis")
 async def test_a_weekly_schedule_runs_under_daily_restarts(fleet):
     for _ in range(11):
         await fleet.stop(await fleet.start("0 6 * * SUN"))
@@ -122,7 +122,7 @@ async def test_with_overlap_the_cap_of_the_queue_is_the_limit(fleet):
 
 
 @pytest.mark.full
-@on("memory", "sqlite", full=["redis"])
+@on("memory", "sqlite", "redis")
 async def test_each_node_runs_each_occurrence_once(fleet):
     async def start(node, **more):
         return await fleet.start("* * * * *", node=node, scope=Scope.NODE, **more)
@@ -149,7 +149,7 @@ async def test_each_node_runs_each_occurrence_once(fleet):
     assert (dead.reason, dead.occurrence) == ("node_missing", "s:20270101000600:node/web-2")
 
 
-@on("memory", "sqlite", full=["redis"])
+@on("memory", "sqlite", "redis")
 @pytest.mark.parametrize("scope", list(Scope))
 @pytest.mark.parametrize(("cron", "kept"), [("0 3,15 * * *", ["2031-05-02 03:00"]), ("2 3,15 * * *", [])])
 async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_one_of_the_past(
@@ -166,7 +166,7 @@ async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_o
     assert len(await fleet.history()) == len(kept)
 
 
-@on("memory", "sqlite", "redis", full=["postgresql", "mariadb"])
+@on("memory", "sqlite", "redis", "postgresql", "mariadb")
 @pytest.mark.parametrize("first", ["current", "new"])
 async def test_a_node_keeps_its_due_times_when_another_node_deploys_the_new_expression(fleet, first):
     options = {"scope": Scope.NODE, "misfire": Misfire.ALL, "overlap": Overlap.ALLOW}

@@ -10,7 +10,7 @@ from tests.jobs.schedules.fleet import on
 from tests.jobs.schedules.reference import utc
 
 HOURLY = "0 * * * *"
-EVERY_STORE = on("memory", "sqlite", "redis", full=["postgresql", "mariadb"])
+EVERY_STORE = on("memory", "sqlite", "redis", "postgresql", "mariadb")
 
 
 async def without_worker_from_9_to_12_20(fleet, **options):

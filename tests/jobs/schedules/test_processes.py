@@ -63,7 +63,7 @@ async def stop(fleet, running):
 
 
 @pytest.mark.full
-@on("sqlite", full=SERVERS)
+@on("sqlite", *SERVERS)
 async def test_killed_before_and_after_each_statement_of_a_tick(fleet, spawn, workers):
     await fleet.stop(await fleet.start("* * * * *", overlap=Overlap.ALLOW))
     parent = spawn()
@@ -73,7 +73,8 @@ async def test_killed_before_and_after_each_statement_of_a_tick(fleet, spawn, wo
     assert len(await one_job_each(fleet, "s", MINUTE)) == kills + 1
 
 
-@on(full=dict.fromkeys(["postgresql", *MORE]))
+@pytest.mark.full
+@on(*dict.fromkeys(["postgresql", *MORE]))
 async def test_five_processes_with_wrong_clocks_and_two_kills_make_one_job_for_each_occurrence(fleet, spawn):
     crons = dict.fromkeys("pqrs", "* * * * * *")
     running = [spawn(crons=crons, minutes_ahead=minutes) for minutes in (10, -10, 10, -10, 10)]
@@ -89,7 +90,8 @@ async def test_five_processes_with_wrong_clocks_and_two_kills_make_one_job_for_e
         assert len(await one_job_each(fleet, name, SECOND)) >= 30
 
 
-@on(full=["sqlite", *MORE])
+@pytest.mark.full
+@on("sqlite", *MORE)
 async def test_every_second_while_workers_are_killed(fleet, spawn):
     crons = {"s": "* * * * * *"}
     running = [spawn(crons=crons) for _ in range(3)]

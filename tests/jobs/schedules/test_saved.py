@@ -7,6 +7,7 @@ import pytest
 from acemq import ConfigurationError, DbJobStore, MemoryJobStore, StaleRevisionError
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.databases import job_store, new_database
+from tests.support.tiers import full_after
 
 
 async def test_the_workers_of_another_program_run_a_saved_schedule_until_it_is_removed(sim):
@@ -84,7 +85,7 @@ async def test_a_schedule_with_its_own_queue_says_why_it_stands_still(sim):
     assert ([queue for queue, _ in runs], (await sim.jobs.health()).status) == (["default"] * 2, "up")
 
 
-@pytest.mark.parametrize("kind", ["memory", "sqlite", "postgresql", "mariadb", "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", "sqlite", "postgresql", "mariadb", "redis"]))
 async def test_an_edit_of_a_removed_schedule_does_not_overwrite_its_namesake(request, kind):
     store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
     async with Jobs(store) as jobs:

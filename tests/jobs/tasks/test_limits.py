@@ -31,6 +31,7 @@ from acemq.jobs import (
 )
 from acemq.jobs.values import Actor, Cursor
 from tests.jobs.databases import DATABASES, async_engine, new_database, sync_engine
+from tests.support.tiers import full_after
 
 TICK, ZERO, SECOND, TEN_YEARS = timedelta.resolution, timedelta(), timedelta(seconds=1), timedelta(days=3_653)
 NOW = datetime.now(UTC)
@@ -164,7 +165,7 @@ OF_ONE_JOB = (
 
 
 @pytest.mark.parametrize("method", ["enqueue_in", "enqueue_in_sync"])
-@pytest.mark.parametrize("database", DATABASES)
+@pytest.mark.parametrize("database", full_after(1, DATABASES))
 async def test_a_callers_transaction_has_the_same_limits_and_outlives_a_refusal(request, database, method):
     """JC-43"""
     url, statements = new_database(request, database), []

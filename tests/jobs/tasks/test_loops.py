@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from acemq import DbJobStore, LoopError, MemoryJobStore, StoreUnavailableError
 from acemq.jobs import BlockingJobs, Jobs, Place
 from tests.jobs.databases import async_engine, job_store, new_database
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 LIMIT = timedelta(seconds=30)
@@ -25,7 +26,7 @@ SERVERS = ("postgresql", "redis")
 forks = pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")
 
 
-@pytest.fixture(params=["sqlite", pytest.param("postgresql", marks=pytest.mark.full), "redis"])
+@pytest.fixture(params=full_after(1, ["sqlite", "postgresql", "redis"]))
 def url(request):
     return request.getfixturevalue("redis_url") if request.param == "redis" else new_database(request, request.param)
 
@@ -314,7 +315,7 @@ async def test_waiting_ends_when_the_store_refuses_for_good():
         await (await take.enqueue()).wait(LIMIT)
 
 
-@pytest.mark.parametrize("kind", ["sqlite", "postgresql", pytest.param("mariadb", marks=pytest.mark.full), "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["sqlite", "postgresql", "mariadb", "redis"]))
 async def test_waiting_reads_only_the_state_until_the_job_has_ended(kind, request, monkeypatch):
     url = request.getfixturevalue("redis_url") if kind == "redis" else new_database(request, kind)
     jobs, take = jobs_and_task(store := job_store(url, create_schema=True))

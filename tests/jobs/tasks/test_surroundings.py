@@ -61,7 +61,7 @@ async def test_a_worker_in_a_web_application_drains_with_it_and_leaves_its_signa
 
 
 @pytest.mark.full
-@on("postgresql", full=["mariadb", "redis"])
+@on("postgresql", "mariadb", "redis")
 async def test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_job(cluster):
     """JC-13"""
     behind, ahead = [await cluster.program(clock=AheadClock(timedelta(hours=hours))) for hours in (-1, 1)]
@@ -76,7 +76,7 @@ async def test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_
     assert (await state_of(live), await state_of(later)) == (("succeeded", 1), ("pending", 0))
 
 
-@on(*DATABASES, full=["redis"])
+@on(*DATABASES, "redis")
 async def test_a_due_time_is_the_same_instant_in_every_zone_of_the_process(cluster):
     """JC-44"""
     due = datetime.now(UTC) + timedelta(hours=1)

@@ -19,6 +19,7 @@ from acemq.jobs.values import JobState
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 ORDER = sa.text("INSERT INTO orders VALUES (:number)")
@@ -27,7 +28,7 @@ PATIENCE = timedelta(seconds=60)
 on_servers = pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
 
 
-@pytest.fixture(params=DATABASES)
+@pytest.fixture(params=full_after(1, DATABASES))
 def url(request):
     url = new_database(request, request.param)
     execute(url, "CREATE TABLE orders (number INTEGER)")
@@ -155,7 +156,6 @@ async def test_after_a_commit_that_was_cut_off_there_are_row_and_job_or_neither(
 
 
 @both_callers
-@pytest.mark.short(1)
 async def test_a_job_is_finished_by_the_commit_of_its_work_and_not_by_a_rollback(url, jobs, caller_on):
     @jobs.task("book")
     async def book(ctx: JobContext) -> None:
@@ -240,7 +240,6 @@ async def test_a_pool_of_one_connection_is_enough_for_application_and_worker(url
 
 @both_callers
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.short(1)
 async def test_a_job_does_not_succeed_by_a_commit_that_the_database_turns_into_a_rollback(url, jobs, caller_on):
     @jobs.task("book")
     async def book(ctx: JobContext) -> None:
@@ -262,9 +261,8 @@ async def test_a_job_does_not_succeed_by_a_commit_that_the_database_turns_into_a
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize(
     ("end", "state", "warns"),
-    [("close", "dead", False), ("rollback", "succeeded", True), ("commit", "succeeded", False)],
+    full_after(1, [("close", "dead", False), ("rollback", "succeeded", True), ("commit", "succeeded", False)]),
 )
-@pytest.mark.short(1)
 async def test_finish_in_without_a_commit_is_never_silent(url, jobs, caller_on, caplog, end, state, warns):
     @jobs.task("book")
     async def book(ctx: JobContext) -> None:
@@ -280,11 +278,10 @@ async def test_finish_in_without_a_commit_is_never_silent(url, jobs, caller_on, 
     assert ("without a commit" in caplog.text) == (end == "close")
 
 
-@pytest.mark.short(1)
 @both_callers
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
-    ("case", "rows"), [("write", [2]), ("used session", [2]), ("no write", []), ("savepoint", [1])]
+    ("case", "rows"), full_after(1, [("write", [2]), ("used session", [2]), ("no write", []), ("savepoint", [1])])
 )
 async def test_a_caught_error_fails_the_run_if_it_costs_a_dependency_its_writes(url, jobs, caller_on, case, rows):
     caller = caller_on(url)

@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 import httpx
+import pytest
 import sqlalchemy as sa
 from fastapi import FastAPI
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -34,7 +35,8 @@ def place(session, number):
     (session.rollback if number % 3 == ROLLS_BACK else session.commit)()
 
 
-@on(full=DATABASES)
+@pytest.mark.full
+@on(*DATABASES)
 async def test_only_committed_requests_have_jobs_and_each_finds_its_row(cluster):
     """JC-41"""
     engine, web, found = sync_engine(cluster.url), FastAPI(), []
@@ -92,7 +94,8 @@ os.kill(os.getpid(), 9)
 """
 
 
-@on(full=["sqlite"])
+@pytest.mark.full
+@on("sqlite")
 async def test_a_process_that_is_killed_around_its_commit_leaves_row_and_job_or_neither(cluster):
     """JC-09"""
     for rows, when in enumerate(("before", "after")):

@@ -7,11 +7,12 @@ from acemq.jobs import Jobs
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.databases import job_store, new_database
+from tests.support.tiers import full_after
 
 STORES = ["memory", "sqlite", "postgresql", "mariadb", "redis"]
 
 
-@pytest.fixture(params=STORES)
+@pytest.fixture(params=full_after(1, STORES))
 async def stored_jobs(request, told):
     kind = request.param
     store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
@@ -19,7 +20,7 @@ async def stored_jobs(request, told):
         yield jobs
 
 
-@pytest.fixture(params=STORES)
+@pytest.fixture(params=full_after(1, STORES))
 async def bench(request):
     bench = Bench(JobStoreConformance())
     if request.param == "memory":

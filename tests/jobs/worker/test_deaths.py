@@ -50,7 +50,7 @@ async def test_deaths_that_the_store_decides_are_reported_once(bench, told):
     assert [part.status for part in health.parts if part.name == "jobs.dead" and cancelled in part.detail] == ["up"]
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", ["sqlite", "redis"])
 def test_deaths_are_reported_after_the_store_has_moved_to_another_event_loop(request, kind, told):
     def tell_slowly(diagnostic):

@@ -21,7 +21,8 @@ async def until_draining(cluster):
     await until_async(a_worker_drains)
 
 
-@on(full=("sqlite", *SERVERS, "redis"))
+@pytest.mark.full
+@on("sqlite", *SERVERS, "redis")
 async def test_sigterm_ends_each_kind_of_handler_in_its_own_way(cluster):
     """JC-14"""
     tasks = cluster.tasks
@@ -67,7 +68,7 @@ async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(clu
 
 
 @pytest.mark.full
-@on("sqlite", full=SERVERS)
+@on("sqlite", *SERVERS)
 async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
     """JC-15"""
     await cluster.jobs.enqueue_many([cluster.tasks.once.call(n / 500) for n in (*range(499), 10**6)])
@@ -81,7 +82,7 @@ async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
 
 
 @pytest.mark.full
-@on("sqlite", full=["redis"])
+@on("sqlite", "redis")
 async def test_deploys_cost_no_attempt_until_the_21st(cluster):
     """JC-16"""
     short, endless = await cluster.tasks.wait.enqueue(), await cluster.tasks.wait.enqueue("never")

@@ -7,10 +7,11 @@ import pytest
 from acemq.jobs.values import Place, Succeed
 from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.databases import DATABASES, new_database
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 
-@pytest.mark.parametrize("kind", [*DATABASES, "redis"])
+@pytest.mark.parametrize("kind", full_after(1, [*DATABASES, "redis"]))
 async def test_run_from_before_a_restore_cannot_end_the_next_one(request, kind, opened):
     bench = await opened(new_database(request, kind), clock=None)
     store, job = bench.store, bench.job()

@@ -14,14 +14,14 @@ from tests.jobs.cluster import SERVERS, end_of, state_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import AT_ONCE, times
 from tests.support.clock import clock as clock
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 
 
-def in_stores(*stores, full=()):
-    rarely = [pytest.param(each, marks=pytest.mark.full) for each in full]
-    return pytest.mark.parametrize("store", [*stores, *rarely], indirect=True)
+def in_stores(*stores):
+    return pytest.mark.parametrize("store", full_after(1, stores), indirect=True)
 
 
 @pytest.fixture(params=["memory", "sqlite"])
@@ -164,7 +164,7 @@ async def test_a_middleware_or_rule_that_breaks_before_the_handler_loses_no_job(
 
 
 @pytest.mark.full
-@in_stores("memory", full=SERVERS)
+@in_stores("memory", *SERVERS)
 async def test_errors_that_are_hard_to_store_are_cut_and_keep_no_local_variable(jobs, caplog):
     """JC-37"""
     caplog.set_level("CRITICAL", "acemq")
@@ -225,7 +225,7 @@ async def test_arguments_of_another_build_cost_no_attempt_and_run_once_edited(jo
 
 
 @pytest.mark.full
-@in_stores("sqlite", full=SERVERS)
+@in_stores("sqlite", *SERVERS)
 async def test_a_cancel_frees_an_idempotency_key_and_a_success_keeps_it(jobs):
     """JC-40"""
     runs = []
@@ -248,7 +248,7 @@ async def test_a_cancel_frees_an_idempotency_key_and_a_success_keeps_it(jobs):
     assert runs == [True, False]
 
 
-@in_stores("sqlite", full=(*SERVERS, "redis"))
+@in_stores("sqlite", *SERVERS, "redis")
 async def test_a_timeout_frees_the_idempotency_key_and_the_place_of_its_job(store):
     """JC-24, JC-40"""
     begun, clock, released = [], MovableClock(), asyncio.Event()

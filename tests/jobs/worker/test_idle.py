@@ -34,7 +34,8 @@ async def test_an_idle_worker_sends_at_most_one_query_a_second_besides_the_watch
     assert 0 < others <= 30, [(calls, query[:60]) for calls, query in queries]
 
 
-@on(full=["postgresql"])
+@pytest.mark.full
+@on("postgresql")
 async def test_a_worker_whose_notifications_were_cut_misses_no_job_and_listens_again(cluster):
     """JC-51"""
 
@@ -50,7 +51,8 @@ async def test_a_worker_whose_notifications_were_cut_misses_no_job_and_listens_a
             assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
 
 
-@on(full=["sqlite"])
+@pytest.mark.full
+@on("sqlite")
 async def test_ten_idle_workers_on_one_file_fetch_less_than_twice_a_second(cluster):
     """JC-50"""
     links = [Link(DbJobStore(cluster.url)) for _ in range(10)]

@@ -21,15 +21,12 @@ from tests.jobs.cluster import AheadClock
 from tests.jobs.databases import async_engine, changed, execute, job_store, new_database, sync_engine
 from tests.jobs.program import times
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 PATIENCE = timedelta(seconds=60)
 SHORT = times(heartbeat=0.5, heartbeat_timeout=4)
 POOL, JOBS = 4, 10
-
-
-def slow(*kinds):
-    return [pytest.param(each, marks=pytest.mark.full) for each in kinds]
 
 
 @pytest.fixture
@@ -40,7 +37,7 @@ def url(request):
 
 
 def on(*kinds):
-    return pytest.mark.parametrize("url", kinds, indirect=True)
+    return pytest.mark.parametrize("url", full_after(1, kinds), indirect=True)
 
 
 @asynccontextmanager
@@ -114,7 +111,7 @@ async def ends_of_greedy_workers(url, *, workers, seconds, block, options):
 
 
 @pytest.mark.full
-@on("postgresql", *slow("sqlite", "mariadb", "redis"))
+@on("postgresql", "sqlite", "mariadb", "redis")
 async def test_handlers_that_use_up_connections_threads_and_loop_keep_their_jobs(url, caplog):
     ends = await ends_of_greedy_workers(url, workers=1, seconds=6, block=0.6, options=SHORT)
     assert ends == {"succeeded": JOBS}
@@ -166,7 +163,7 @@ async def test_handlers_that_block_do_not_begin_without_a_lease(jobs):
     assert had_lease == [True] * 6
 
 
-@on("postgresql", "redis", *slow("mariadb"))
+@on("postgresql", "redis", "mariadb")
 async def test_stores_and_transports_connect_while_the_default_threads_are_busy(url):
     async with default_threads_filled(), asyncio.timeout(30):
         async with Jobs(job_store(url, create_schema=True)) as jobs:
@@ -184,7 +181,7 @@ async def test_a_synchronous_engine_works_while_the_default_threads_are_busy(url
 
 
 @pytest.mark.full
-@on("postgresql", *slow("mariadb"))
+@on("postgresql", "mariadb")
 async def test_one_silent_connection_ends_the_idle_ones(url, monkeypatch):
     async with Proxy("127.0.0.1", urlsplit(url).port) as proxy:
         engine = async_engine(changed(url, host="127.0.0.1", port=proxy.port))

@@ -15,7 +15,7 @@ from tests.support.waiting import until
 
 
 @pytest.mark.full
-@on("mariadb", full=("sqlite", "postgresql", "redis"))
+@on("mariadb", "sqlite", "postgresql", "redis")
 async def test_a_cancel_reaches_handlers_in_another_process_without_a_heartbeat(cluster):
     """JC-27"""
     handles = [await cluster.tasks.wait_again.enqueue(), await cluster.tasks.poll.enqueue()]
@@ -74,7 +74,8 @@ async def test_a_cap_holds_across_processes_and_is_whole_again_after_kills(clust
     await until(lambda: {each.id for each in last} <= set(cluster.recorder.ids("began")))
 
 
-@on(full=["sqlite"])
+@pytest.mark.full
+@on("sqlite")
 async def test_four_processes_on_one_file_wait_for_its_lock_and_run_each_job_once(cluster):
     """JC-48"""
     workers, handles = [cluster.spawn(concurrency=4) for _ in range(4)], []
@@ -91,7 +92,8 @@ async def test_four_processes_on_one_file_wait_for_its_lock_and_run_each_job_onc
     assert all(each.is_running for each in workers)
 
 
-@on(full=SERVERS)
+@pytest.mark.full
+@on(*SERVERS)
 async def test_an_open_breaker_lets_one_probe_through_for_all_workers_and_holds_up_no_other_task(cluster):
     """JC-38"""
     calls, is_down = [], True
@@ -115,7 +117,7 @@ async def test_an_open_breaker_lets_one_probe_through_for_all_workers_and_holds_
     await until(lambda: len(calls) > 100)
 
 
-@on("postgresql", full=("sqlite", "mariadb", "redis"))
+@on("postgresql", "sqlite", "mariadb", "redis")
 @pytest.mark.parametrize("urgent", [{"priority": 50}, {"queue": "urgent"}], ids=["priority", "queue"])
 async def test_a_flood_does_not_stand_before_an_urgent_job(cluster, urgent):
     """JC-46"""
@@ -128,7 +130,8 @@ async def test_a_flood_does_not_stand_before_an_urgent_job(cluster, urgent):
     assert handle.id in cluster.recorder.ids("began")[:9]
 
 
-@on(full=DATABASES)
+@pytest.mark.full
+@on(*DATABASES)
 async def test_a_job_that_runs_for_many_leases_after_a_long_wait_starts_once(cluster):
     for _ in range(3):
         await cluster.enter_async_context((await cluster.program()).jobs.work("default", **times(**SHORT_LEASES)))

@@ -25,7 +25,7 @@ def endless_calls(monkeypatch):
 
 
 @pytest.mark.full
-@on("postgresql", full=["mariadb", "redis"])
+@on("postgresql", "mariadb", "redis")
 async def test_a_run_that_is_cut_off_knows_it_and_counts_if_no_worker_has_recovered_it(cluster):
     """JC-07"""
     tasks, proxy = await cluster.behind_proxy()
@@ -42,7 +42,8 @@ async def test_a_run_that_is_cut_off_knows_it_and_counts_if_no_worker_has_recove
         assert await cluster.worked_off() == {("succeeded", 1): 1}
 
 
-@on(full=SERVERS)
+@pytest.mark.full
+@on(*SERVERS)
 async def test_the_success_of_a_run_that_was_cut_off_and_recovered_is_refused(cluster, told, names_of):
     """JC-07"""
     tasks, proxy = await cluster.behind_proxy(on_diagnostic=told.append)
@@ -59,7 +60,8 @@ async def test_the_success_of_a_run_that_was_cut_off_and_recovered_is_refused(cl
 
 
 @pytest.mark.usefixtures("endless_calls")
-@on(full=(*SERVERS, "redis"))
+@pytest.mark.full
+@on(*SERVERS, "redis")
 async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response(cluster):
     """JC-07"""
     tasks, proxy = await cluster.behind_proxy()
@@ -74,7 +76,8 @@ async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response
     assert [await state_of(each) for each in handles] == [("zombie", 1), ("pending", 1)]
 
 
-@on(full=(*SERVERS, "redis"))
+@pytest.mark.full
+@on(*SERVERS, "redis")
 async def test_lost_responses_neither_strand_a_job_nor_run_it_twice(cluster):
     """JC-08"""
     (one, first), (other, second) = await cluster.behind_proxy(), await cluster.behind_proxy()
@@ -101,7 +104,8 @@ async def test_lost_responses_neither_strand_a_job_nor_run_it_twice(cluster):
 
 
 @pytest.mark.usefixtures("endless_calls")
-@on(full=(*SERVERS, "redis"))
+@pytest.mark.full
+@on(*SERVERS, "redis")
 async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
     """JC-21"""
     tasks, proxy = await cluster.behind_proxy()
@@ -171,7 +175,8 @@ async def test_delays_and_retries_survive_the_death_of_worker_and_server(server,
         assert [line.attempt for line in cluster.recorder.lines("failed")] == [1] * 500 + [2] * 500
 
 
-@on(full=DATABASES)
+@pytest.mark.full
+@on(*DATABASES)
 async def test_a_success_that_is_refused_for_longer_than_its_lease_is_recorded_once(cluster):
     """JC-11"""
     tasks = await cluster.program(link := Link(DbJobStore(cluster.url)))

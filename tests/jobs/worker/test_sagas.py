@@ -29,6 +29,7 @@ from tests.jobs.program import IN_AN_HOUR, times
 from tests.jobs.shop_saga import Receipt, Shop
 from tests.jobs.worker.saga_runs import AWAY, ORDER, REFUSED, waits_for_retry
 from tests.support.payloads import Order
+from tests.support.tiers import full_after
 from tests.support.waiting import until_async
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -77,13 +78,15 @@ async def test_each_step_and_undo_function_has_the_time_of_the_policy(minutes):
 
 @pytest.mark.parametrize(
     ("options", "calls"),
-    [
-        ({"retry": FOREVER}, 11),
-        ({"retry": FOREVER.give_up_after(8 * MINUTE)}, 9),
-        ({"retry": FOREVER, "timeout": 7.5 * MINUTE}, 8),
-    ],
+    full_after(
+        1,
+        [
+            ({"retry": FOREVER}, 11),
+            ({"retry": FOREVER.give_up_after(8 * MINUTE)}, 9),
+            ({"retry": FOREVER, "timeout": 7.5 * MINUTE}, 8),
+        ],
+    ),
 )
-@pytest.mark.short(1)
 async def test_a_policy_needs_no_limit_of_attempts(shop, options, calls):
     jobs = Jobs(MemoryJobStore())
     shop.troubles = {"b": [AWAY] * 10 + [REFUSED], "-a": [AWAY] * 7}
@@ -272,25 +275,27 @@ class ConnectTimeoutError(Exception): ...
 
 @pytest.mark.parametrize(
     ("errors", "end"),
-    [
-        ([ReadTimeoutError(), ReadTimeoutError()], "unresolved"),
-        ([TimeoutError(), AWAY], "unresolved"),
-        ([AWAY, TimeoutError()], "unresolved"),
-        ([TimeoutError(), REFUSED], "compensated"),
-        ([ConnectTimeoutError(), AWAY], "compensated"),
-        ([ConnectionResetError(), ConnectionRefusedError()], "unresolved"),
-        ([AWAY, RemoteProtocolError()], "unresolved"),
-        ([AWAY, httpx.ReadError("")], "unresolved"),
-        ([AWAY, httpx.WriteError("")], "unresolved"),
-        ([AWAY, httpx.ConnectError("")], "compensated"),
-        ([AWAY, WriteError()], "compensated"),
-        ([AWAY, tarfile.ReadError()], "compensated"),
-        ([ConnectionResetError(), REFUSED], "compensated"),
-        ([ConnectionRefusedError(), AWAY], "compensated"),
-    ],
+    full_after(
+        3,
+        [
+            ([ReadTimeoutError(), ReadTimeoutError()], "unresolved"),
+            ([TimeoutError(), AWAY], "unresolved"),
+            ([AWAY, TimeoutError()], "unresolved"),
+            ([TimeoutError(), REFUSED], "compensated"),
+            ([ConnectTimeoutError(), AWAY], "compensated"),
+            ([ConnectionResetError(), ConnectionRefusedError()], "unresolved"),
+            ([AWAY, RemoteProtocolError()], "unresolved"),
+            ([AWAY, httpx.ReadError("")], "unresolved"),
+            ([AWAY, httpx.WriteError("")], "unresolved"),
+            ([AWAY, httpx.ConnectError("")], "compensated"),
+            ([AWAY, WriteError()], "compensated"),
+            ([AWAY, tarfile.ReadError()], "compensated"),
+            ([ConnectionResetError(), REFUSED], "compensated"),
+            ([ConnectionRefusedError(), AWAY], "compensated"),
+        ],
+    ),
     ids=repr,
 )
-@pytest.mark.short(3)
 async def test_a_lost_answer_leaves_the_outcome_of_a_step_unknown_until_it_answers(jobs, harness, shop, errors, end):
     shop.troubles = {"b": list(errors)}
     job = await harness.run(await jobs.saga(shop.saga(), retry=TWICE).enqueue(ORDER))
@@ -678,10 +683,7 @@ async def test_each_store_tells_the_ends_of_sagas_from_other_deaths(request, kin
         assert await progress(jobs, handle) == "a undone, b stopped"
 
 
-@pytest.mark.parametrize(
-    "kind", ["memory", "sqlite", "postgresql", "redis", pytest.param("mariadb", marks=pytest.mark.full)]
-)
-@pytest.mark.short(1)
+@pytest.mark.parametrize("kind", full_after(1, ["memory", "sqlite", "postgresql", "redis", "mariadb"]))
 async def test_the_retention_keeps_half_done_sagas_and_no_other_dead_job(request, kind, shop):
     async def namesake():
         raise AWAY
@@ -707,7 +709,7 @@ async def test_the_retention_keeps_half_done_sagas_and_no_other_dead_job(request
         assert {job.id: job.fault for job in kept} == {unresolved.id: "half-done", cancelled.id: "half-done"}
 
 
-@pytest.mark.parametrize("kind", ["memory", "sqlite", "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", "sqlite", "redis"]))
 async def test_a_worker_undoes_a_waiting_saga_that_the_store_has_buried(request, kind, shop):
     async def is_suspended():
         return (await handle.get()).view == "suspended"

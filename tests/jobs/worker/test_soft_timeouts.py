@@ -11,13 +11,13 @@ from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 from tests.jobs import soft_tasks
 from tests.jobs.worker.children import MOMENT, all_gone, ended, failures, in_child, own_children, result_of
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 SOON = timedelta(milliseconds=300)
 
 
-@pytest.mark.parametrize("how", soft_tasks.BUSY)
-@pytest.mark.short(1)
+@pytest.mark.parametrize("how", full_after(1, soft_tasks.BUSY))
 async def test_a_function_cleans_up_and_returns_and_its_child_gets_no_other_job(jobs, how):
     clean_up, pid = in_child(jobs, soft_tasks.clean_up, soft_timeout=SOON), in_child(jobs, soft_tasks.pid)
     async with jobs.work("default"):
@@ -58,13 +58,15 @@ async def test_a_job_that_ends_in_time_leaves_no_timer_for_the_next_one():
 
 @pytest.mark.parametrize(
     ("function", "outcome"),
-    [
-        (soft_tasks.in_a_log_line, "interrupted"),
-        (soft_tasks.before_the_function, "SoftTimeoutError"),
-        (soft_tasks.after_the_function, "returned"),
-    ],
+    full_after(
+        1,
+        [
+            (soft_tasks.in_a_log_line, "interrupted"),
+            (soft_tasks.before_the_function, "SoftTimeoutError"),
+            (soft_tasks.after_the_function, "returned"),
+        ],
+    ),
 )
-@pytest.mark.short(1)
 async def test_the_exception_waits_for_the_code_of_the_function(function, outcome, tmp_path, caplog):
     async with Jobs(MemoryJobStore(), clock=(clock := MovableClock())) as jobs:
         task = in_child(jobs, function, soft_timeout=20)

@@ -24,7 +24,7 @@ async def reported_as_lost(cluster, handles):
 
 
 @pytest.mark.full
-@on("postgresql", full=("sqlite", "mariadb"))
+@on("postgresql", "sqlite", "mariadb")
 async def test_a_stopped_worker_that_wakes_changes_nothing(cluster):
     """JC-06"""
     writes = ("succeed", "fail", "reject", "release", "pay", "report")
@@ -72,7 +72,7 @@ async def test_a_worker_stopped_inside_a_transaction_does_not_keep_its_jobs_lock
 
 
 @pytest.mark.full
-@on("sqlite", full=["postgresql"])
+@on("sqlite", "postgresql")
 async def test_a_blocked_event_loop_loses_its_jobs_and_goes_on_with_new_ones(cluster):
     """JC-26"""
     wait = cluster.tasks.wait

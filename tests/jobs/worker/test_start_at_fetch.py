@@ -130,7 +130,7 @@ async def test_a_drain_during_the_fetch_returns_its_job_without_a_trace(slow):
     assert await link.attempts(job.id) == []
 
 
-@on("sqlite", "redis", full=["postgresql"])
+@on("sqlite", "redis", "postgresql")
 @pytest.mark.parametrize("end", ["pending", "cancelled"])
 async def test_a_job_for_which_there_is_no_room_any_more_is_returned_unless_cancelled(slow, end):
     link, _, worker, handle = slow
@@ -141,7 +141,7 @@ async def test_a_job_for_which_there_is_no_room_any_more_is_returned_unless_canc
     await until_state(handle, end, 0)
 
 
-@on("sqlite", full=["postgresql"])
+@on("sqlite", "postgresql")
 async def test_a_response_that_comes_after_the_recovery_runs_nothing(cluster, slow):
     link, clock, _, handle = slow
     cluster.skip(hours=2)

@@ -10,6 +10,7 @@ from acemq import RetryPolicy, Saga
 from acemq.jobs import JobIdempotency
 from tests.jobs.cluster import end_of
 from tests.jobs.program import times
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 
@@ -27,8 +28,7 @@ IN_THREAD = {
 }
 
 
-@pytest.mark.parametrize(("how", "is_saga"), [*((how, False) for how in IN_THREAD), ("to_thread", True)])
-@pytest.mark.short(1)
+@pytest.mark.parametrize(("how", "is_saga"), full_after(1, [*((how, False) for how in IN_THREAD), ("to_thread", True)]))
 async def test_no_retry_runs_beside_the_thread(jobs, bank, how, is_saga):
     events, retry = [], RetryPolicy.fixed(2, 0.001)
 

@@ -27,6 +27,7 @@ from acemq.testing import JobsHarness
 from tests.jobs.cluster import end_of
 from tests.jobs.databases import async_engine, job_store, new_database, sync_engine
 from tests.jobs.program import times
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -384,7 +385,7 @@ async def test_a_direct_call_cannot_wait(jobs, calls):
 # Stores
 
 
-@pytest.mark.parametrize("kind", ["memory", *STORES])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *STORES]))
 async def test_signals_that_race_with_the_wait_and_its_timeout_continue_the_job_once(request, kind):
     store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
     ends = []
@@ -418,7 +419,7 @@ async def test_signals_that_race_with_the_wait_and_its_timeout_continue_the_job_
                 await asyncio.gather(*map(race, range(first, 40, 4)))
 
 
-@pytest.mark.parametrize("kind", ["memory", "sqlite", "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", "sqlite", "redis"]))
 async def test_a_signal_wakes_a_job_whose_due_time_was_edited(request, kind, calls):
     store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
     async with Jobs(store) as jobs:
@@ -450,7 +451,7 @@ async def test_a_signal_that_waits_for_its_uncommitted_twin_holds_up_no_other_jo
     await engine.dispose()
 
 
-@pytest.mark.parametrize("kind", ["sqlite", "postgresql", pytest.param("mariadb", marks=pytest.mark.full)])
+@pytest.mark.parametrize("kind", full_after(1, ["sqlite", "postgresql", "mariadb"]))
 async def test_a_signal_in_a_transaction_counts_from_its_commit(request, kind, calls):
     url = new_database(request, kind)
     engine, plain = async_engine(url), sync_engine(url)

@@ -12,6 +12,7 @@ from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, new_database
 from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 
@@ -30,7 +31,7 @@ def family(jobs, do):
     return parent
 
 
-@pytest.mark.parametrize("kind", ["memory", *DATABASES, "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
 async def test_all_depths_are_cancelled_and_other_workflows_go_on(request, kind):
     async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
         jobs, parent = world.jobs, family(world.jobs, world.do)
@@ -43,7 +44,7 @@ async def test_all_depths_are_cancelled_and_other_workflows_go_on(request, kind)
         assert not (await jobs.read.page(Place.ACTIVE)).rows
 
 
-@pytest.mark.parametrize("kind", ["memory", *DATABASES, "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
 @pytest.mark.parametrize("returns_exceptions", [True, False])
 async def test_a_requeued_workflow_does_not_go_on_without_the_children_of_its_cancel(request, kind, returns_exceptions):
     async with open_world(None if kind == "memory" else new_database(request, kind)) as world:

@@ -19,6 +19,7 @@ from acemq import Depends, FatalError, RetryPolicy, Saga, TaskDefinitionError
 from acemq.jobs import JobContext, current_job
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.values import FencedId
+from tests.support.tiers import full_after
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
@@ -89,16 +90,18 @@ def validate():
     pydantic.TypeAdapter(int).validate_python("a")
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("call", "detail", "read"),
-    [
-        (decline, "response", lambda response: response.json()),
-        (decline, "response", lambda response: response == 402),
-        (validate, "errors", lambda errors: [*errors(include_url=False)]),
-        (validate, "error_count", lambda count: count() + 1),
-        (partial(throw, DeclinedError(range(3))), "amount", len),
-    ],
+    full_after(
+        1,
+        [
+            (decline, "response", lambda response: response.json()),
+            (decline, "response", lambda response: response == 402),
+            (validate, "errors", lambda errors: [*errors(include_url=False)]),
+            (validate, "error_count", lambda count: count() + 1),
+            (partial(throw, DeclinedError(range(3))), "amount", len),
+        ],
+    ),
 )
 async def test_a_replay_that_needs_more_of_an_error_than_is_recorded_takes_no_other_path(
     world, start, call, detail, read
@@ -232,9 +235,8 @@ async def test_a_fatal_error_is_not_retried_and_a_function_keeps_its_own_paramet
     assert (await world.result(await start(handler)), world.calls) == ([7, {"retry": 1}], ["try"])
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("caught", [Exception, BaseException])
-@pytest.mark.parametrize("in_branch", [False, True])
+@pytest.mark.parametrize("caught", full_after(1, [Exception, BaseException]))
+@pytest.mark.parametrize("in_branch", full_after(1, [False, True]))
 async def test_no_except_can_undo_a_step_whose_record_does_not_fit(world, jobs, start, caught, in_branch):
     async def newer() -> int: ...
 

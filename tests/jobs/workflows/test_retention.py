@@ -8,11 +8,12 @@ from acemq import Depends, FatalError, RetryPolicy, Saga
 from acemq.jobs import BlockingJobs, JobContext, JobFilter, Place, Retention, current_job
 from tests.jobs.databases import DATABASES, new_database
 from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
 
-@pytest.fixture(params=["memory", *DATABASES, "redis"])
+@pytest.fixture(params=full_after(1, ["memory", *DATABASES, "redis"]))
 async def world(request):
     async with open_world(None if request.param == "memory" else new_database(request, request.param)) as world:
         yield world

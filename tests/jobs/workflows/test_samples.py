@@ -9,6 +9,7 @@ from acemq import FatalError, RetryPolicy, Saga
 from acemq.jobs import Dedupe, JobContext, Until, current_job
 from tests.jobs.databases import new_database
 from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 HOUR, DAY, MONTH = timedelta(hours=1), timedelta(days=1), timedelta(days=30)
 STORES = ("sqlite", "postgresql", "mariadb", "redis")
@@ -32,8 +33,7 @@ class FrozenError(Exception):
         self.account = account
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("in_saga", [False, True])
+@pytest.mark.parametrize("in_saga", full_after(1, [False, True]))
 async def test_a_transfer_that_was_refunded_is_never_deposited(world, start, in_saga):
     async def deposit():
         await world.do("deposit")
@@ -58,7 +58,6 @@ async def test_a_transfer_that_was_refunded_is_never_deposited(world, start, in_
     assert world.clock.now() - began == 2 * HOUR + DAY
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("months", [pytest.param(36, marks=pytest.mark.full), 7])
 async def test_a_subscription_outlasts_a_failure_in_each_month_until_one_signal_cancels_it(world, jobs, months):
     failed = set()
@@ -88,8 +87,9 @@ async def test_a_subscription_outlasts_a_failure_in_each_month_until_one_signal_
     assert await subscription.find("amy") is None
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize(("days", "calls"), [(1.5, ["ask 0", "ask 1", "amy"]), (0, ["ask 0", "ask 1", "ask 2", "no"])])
+@pytest.mark.parametrize(
+    ("days", "calls"), full_after(1, [(1.5, ["ask 0", "ask 1", "amy"]), (0, ["ask 0", "ask 1", "ask 2", "no"])])
+)
 async def test_an_approval_has_reminders_and_a_timeout(world, jobs, start, days, calls):
     def approval(job: JobContext) -> None:
         answer = "no"
@@ -162,8 +162,7 @@ async def test_the_first_of_two_signals_stays_the_first(world, jobs, start, toge
     assert (await world.result(handle), world.calls) == (None, ["withdrawn"])
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("form", ["gather", "group"])
+@pytest.mark.parametrize("form", full_after(1, ["gather", "group"]))
 async def test_parallel_branches_wait(world, jobs, start, form):
     async def payment(job):
         await job.step("invoice", world.do, "invoice")

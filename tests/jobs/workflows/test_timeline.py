@@ -15,12 +15,15 @@ from acemq.jobs.values import MAX_RESULT_BYTES
 from acemq.ops.jobs.job_search import is_retrying
 from acemq.ops.jobs.jobs import failed_steps_of
 from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 HOUR = timedelta(hours=1)
 NONE = RetryPolicy.none()
 
 
-on_each_store = pytest.mark.parametrize("world", ["memory", "sqlite", "postgresql", "mariadb", "redis"], indirect=True)
+on_each_store = pytest.mark.parametrize(
+    "world", full_after(1, ["memory", "sqlite", "postgresql", "mariadb", "redis"]), indirect=True
+)
 
 
 @pytest.fixture

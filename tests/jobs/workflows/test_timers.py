@@ -11,6 +11,7 @@ from acemq import RetryPolicy
 from acemq.jobs import JobContext
 from acemq.jobs.formats.notes import notes_of
 from tests.jobs.workflows.races import RACES, by_wait, slow_step
+from tests.support.tiers import full_after
 
 pytestmark = pytest.mark.virtual_time
 
@@ -21,9 +22,8 @@ async def by_anyio(task, seconds):
     return task.done()
 
 
-@pytest.mark.short(2)
-@pytest.mark.parametrize("race", [*RACES, by_anyio])
-@pytest.mark.parametrize(("timeouts", "read_seconds"), [(0, 2), (1, 0), (3, 2)])
+@pytest.mark.parametrize("race", full_after(2, [*RACES, by_anyio]))
+@pytest.mark.parametrize(("timeouts", "read_seconds"), full_after(1, [(0, 2), (1, 0), (3, 2)]))
 async def test_a_step_is_late_as_often_in_a_replay(world, replayed, race, timeouts, read_seconds):
     async def steps(job_id):
         await asyncio.sleep(read_seconds)
@@ -40,8 +40,7 @@ async def test_a_step_is_late_as_often_in_a_replay(world, replayed, race, timeou
     assert await replayed(code) == [timeouts] * 3
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("race", RACES)
+@pytest.mark.parametrize("race", full_after(1, RACES))
 async def test_a_step_that_ends_together_with_its_timeout_keeps_its_place(replayed, race):
     async def code(job):
         results = []

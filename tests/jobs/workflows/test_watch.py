@@ -11,6 +11,7 @@ from acemq.jobs import BlockingJobs, JobContext, JobFilter, Jobs, JobUpdate, Pla
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, new_database
 from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 
@@ -43,7 +44,7 @@ async def first_of(handle):
         return await anext(updates)
 
 
-@pytest.mark.parametrize("kind", ["memory", *DATABASES, "redis"])
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
 async def test_each_change_is_an_update_and_the_counts_stay_after_the_wait(request, kind):
     async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
         handle = await document_task(world.jobs).enqueue()

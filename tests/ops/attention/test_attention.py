@@ -21,7 +21,7 @@ from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import HOUR, MINUTE, SECOND, on
 from tests.support.waiting import LIMIT
 
-EVERY_STORE = on("memory", "sqlite", full=["redis", "postgresql", "mariadb"])
+EVERY_STORE = on("memory", "sqlite", "redis", "postgresql", "mariadb")
 
 
 async def entries(**sources):

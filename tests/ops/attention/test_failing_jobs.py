@@ -16,7 +16,7 @@ from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
 from tests.ops.attention.job_runs import DOWN, retry, run, succeed
 from tests.support.waiting import LIMIT
 
-pytestmark = on("memory", "sqlite", full=["redis", "postgresql", "mariadb"])
+pytestmark = on("memory", "sqlite", "redis", "postgresql", "mariadb")
 
 
 def bury(reason, failure=DOWN):

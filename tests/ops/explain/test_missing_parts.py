@@ -6,6 +6,7 @@ from acemq import FatalError, RetryPolicy, Topology, UnitOfWork
 from acemq.jobs import JobContext
 from acemq.ops.explain.missing_parts import BATCH_SENDS_TEXT, JOB_SENDS_TEXT, NO_BEGINNING_TEXT
 from tests.ops.explain.order_shop import Order, OrderShop, outline, part_named, tree_of_order
+from tests.support.tiers import full_after
 from tests.support.waiting import NEVER, until
 
 
@@ -37,7 +38,7 @@ async def delete_records(service):
     await service.execute("DELETE FROM acemq_outbox")
 
 
-@pytest.mark.parametrize("engine", ["sqlite", "postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize("engine", full_after(1, ["sqlite", "postgresql", "mariadb"]), indirect=True)
 async def test_a_held_entry_is_found_by_its_correlation_id_when_its_records_are_gone(service):
     id = 'ö"%_\\1'
     ledger = ledger_of(service, holds=True)

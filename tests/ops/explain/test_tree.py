@@ -27,9 +27,12 @@ from acemq.ops.explain.parts import all_parts
 from acemq.stores import OutboxRecord
 from acemq.stores.memory import MemoryOutboxStore
 from tests.ops.explain.order_shop import Order, OrderShop, Service, outline, part_named, tree_of_order
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, NEVER, until_async
 
-on_each_database = pytest.mark.parametrize("engine", ["sqlite", "postgresql", "psycopg", "mariadb"], indirect=True)
+on_each_database = pytest.mark.parametrize(
+    "engine", full_after(1, ["sqlite", "postgresql", "psycopg", "mariadb"]), indirect=True
+)
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
 from tests.ops.jobs.paying import Order, pay_task
 
-EVERY_STORE = on("memory", "sqlite", full=["redis", "postgresql", "mariadb"])
+EVERY_STORE = on("memory", "sqlite", "redis", "postgresql", "mariadb")
 
 
 async def find(jobs, text, place=Place.ACTIVE, after=None, most=9, **bound):

@@ -43,9 +43,10 @@ from acemq.transports.memory import Profile
 from tests.patterns.held_bank import HeldBank
 from tests.stores.engines import engine as engine
 from tests.support.calls import Calls
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
-ON_EACH_DATABASE = pytest.mark.parametrize("engine", ["sqlite", "postgresql", "mariadb"], indirect=True)
+ON_EACH_DATABASE = pytest.mark.parametrize("engine", full_after(1, ["sqlite", "postgresql", "mariadb"]), indirect=True)
 
 
 async def execute(engine, statement):
@@ -62,10 +63,9 @@ async def hold(engine, entries="a1 a2", **options):
         await h.run_until_idle()
 
 
-@pytest.mark.short(1)
 @ON_EACH_DATABASE
 @pytest.mark.parametrize(
-    ("concurrency", "profile"), [(None, Profile.RABBITMQ_4), (4, Profile.AWS)], ids=["one", "four"]
+    ("concurrency", "profile"), full_after(1, [(None, Profile.RABBITMQ_4), (4, Profile.AWS)]), ids=["one", "four"]
 )
 async def test_a_failing_key_stops_only_itself_and_then_runs_in_order(engine, concurrency, profile, diagnostics):
     bank = HeldBank(engine, consume={"concurrency": concurrency}, on_diagnostic=diagnostics.append)
@@ -135,8 +135,7 @@ async def test_beyond_the_limit_of_keys_the_partition_halts(engine):
         assert (await bank.booked(), await bank.held()) == ("a1 c1", [("b", "m-b1", 1)])
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("cause", ["full key", "failing table"])
+@pytest.mark.parametrize("cause", full_after(1, ["full key", "failing table"]))
 async def test_a_message_that_the_table_does_not_take_halts_until_it_does(engine, monkeypatch, cause):
     bank = await HeldBank(engine).create(a1=FatalError("closed"))
     bank.ledger.on_failure(PartitionFailure.STOP)

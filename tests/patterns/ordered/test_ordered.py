@@ -50,6 +50,7 @@ from tests.conftest import StartRabbitMQ
 from tests.engine.also_on_redis import url as url
 from tests.engine.telemetry.recorded import points, seconds
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.virtual_time import is_virtual
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
@@ -479,7 +480,7 @@ async def test_after_a_restart_it_is_tried_as_often_and_halts_again(ledger: Orde
     assert book.tried["a"] == [1, 2, 2, 2, 2, 2, 2]
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)  # a lease is renewed instead
+@pytest.mark.parametrize("url", full_after(1, ["memory", "rabbitmq"]), indirect=True)  # a lease is renewed instead
 async def test_held_for_longer_than_hold_it_goes_back_to_its_place_and_the_partition_stays_ours(
     url: str, mq: AceMQ, described: Ordered[Entry], ledger: OrderedQueue[Entry], book: Book
 ) -> None:
@@ -507,7 +508,7 @@ async def test_held_for_longer_than_hold_it_goes_back_to_its_place_and_the_parti
                 assert book.tried["a"][before:] == [2, 3, 4, 5]
 
 
-@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)  # a lease is renewed instead
+@pytest.mark.parametrize("url", full_after(1, ["memory", "rabbitmq"]), indirect=True)  # a lease is renewed instead
 async def test_skip_reaches_a_message_that_was_given_back(mq: AceMQ, ledger: OrderedQueue[Entry], book: Book) -> None:
     book.fails = lambda entry: entry.number == 2
     partition = ledger.partition_of("a")
@@ -523,7 +524,7 @@ async def test_skip_reaches_a_message_that_was_given_back(mq: AceMQ, ledger: Ord
         await until(lambda: book.done["a"] == [1, 3])
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_closed_in_a_handler_it_returns_when_the_others_have_ended_and_settles_that_message(
     mq: AceMQ, ledger: OrderedQueue[Entry]
 ) -> None:

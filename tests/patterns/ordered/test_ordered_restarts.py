@@ -8,12 +8,11 @@ from acemq import PartitionFailure, connect
 from acemq.core.transport import Settlement, Verb
 from acemq.engine.connection import runtime_of
 from tests.engine.consuming.crashing import crash
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 
-@pytest.fixture(
-    params=["memory", "sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in ("redis", "postgres"))]
-)
+@pytest.fixture(params=full_after(1, ["memory", "sqlite", "redis", "postgres"]))
 def url(request, name, tmp_path):
     if request.param in ("redis", "postgres"):
         address = request.getfixturevalue(f"{request.param}_url")

@@ -8,6 +8,7 @@ import pytest
 
 from acemq import App, ReplayError, SlipForm, connect
 from acemq.testing import MessageHarness
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 
 
@@ -64,7 +65,7 @@ async def start(mq, result, annotation, name="orders", form=SlipForm.DECLARED):
 
 
 @pytest.mark.parametrize("form", list(SlipForm))
-@pytest.mark.parametrize("broker", ["memory", "postgres", "redis", "rabbit", "kafka"])
+@pytest.mark.parametrize("broker", full_after(1, ["memory", "postgres", "redis", "rabbit", "kafka"]))
 async def test_the_parked_result_has_its_reason_and_counts_as_failed(request, broker, form, name):
     async with connect(url_of(request, broker)) as mq:
         orders = await start(mq, Price(5), Price, name, form)

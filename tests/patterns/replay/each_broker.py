@@ -3,9 +3,10 @@
 import pytest
 
 import acemq
+from tests.support.tiers import full_after
 
 
-@pytest.fixture(params=["memory", "sqlite", "rabbit_url", "redis_url", "postgres_url"])
+@pytest.fixture(params=full_after(1, ["memory", "sqlite", "rabbit_url", "redis_url", "postgres_url"]))
 def url(request, name, tmp_path):
     local = {"memory": f"memory://{name}", "sqlite": f"sqlite:///{tmp_path}/messages.db"}
     url = local.get(request.param) or request.getfixturevalue(request.param)

@@ -429,7 +429,7 @@ async def test_an_uncounted_message_is_left_if_it_was_replayed_since_the_run_beg
         assert (await mq.replay("orders.dlq").run()).replayed == is_taken
 
 
-@pytest.mark.short
+@pytest.mark.ci
 async def test_a_filter_that_returns_an_ack_replays_nothing(mq):
     await mq.declare(acemq.Topology().queue("q", dead_letter=True))
     await mq.send("q.dlq", 1)

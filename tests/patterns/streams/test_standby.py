@@ -13,6 +13,7 @@ import acemq
 from acemq import DbOffsetStore, From
 from acemq.transports.rabbitmq import subscription
 from tests.patterns.streams.readers import Seen, Shared
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 
@@ -68,8 +69,7 @@ async def test_standby_does_not_save_its_later_start(rabbit, rabbit_url, name):
     assert new == [1]
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("late_answer", [None, RuntimeError("late")], ids=["succeeds", "fails"])
+@pytest.mark.parametrize("late_answer", full_after(1, [None, RuntimeError("late")]), ids=["succeeds", "fails"])
 async def test_reader_that_has_lost_the_name_moves_nothing_back(rabbit, rabbit_url, name, proxy, proxied, late_answer):
     stream, offsets, old, new = rabbit.stream(name, int), Shared(), Seen({1: late_answer}), Seen()
     hangs, may_end = asyncio.Event(), asyncio.Event()

@@ -7,12 +7,12 @@ from acemq.jobs.worker.workflow.child_cancels import ChildCancels
 from acemq.jobs.worker.workflow.child_jobs import AwaitedJobs
 from tests.simulation.jobs import families
 from tests.simulation.quotes import missing_quotes
+from tests.support.tiers import full_after
 
 SEEDS = range(20)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.short(2)
+@pytest.mark.parametrize("seed", full_after(2, SEEDS))
 def test_the_guarantees_hold(seed):
     assert families.violations_of(seed) == []
 

@@ -21,10 +21,10 @@ from tests.simulation.jobs import checker
 from tests.simulation.jobs.scenario import Event, Job, Scenario, Task
 from tests.simulation.quotes import ROOT, missing_quotes
 from tests.simulation.search import JOBS
+from tests.support.tiers import full_after
 
 
-@pytest.mark.parametrize("seed", JOBS.fixed_seeds)
-@pytest.mark.short(14)
+@pytest.mark.parametrize("seed", full_after(14, JOBS.fixed_seeds))
 def test_the_guarantees_hold(seed):
     if failure := JOBS.failure_of(seed):
         pytest.fail(failure, pytrace=False)

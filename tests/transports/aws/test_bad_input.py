@@ -12,6 +12,7 @@ import trustme
 import acemq
 from acemq import Topology
 from acemq.core.transport import Phase
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.aws.client import QUICK, SECOND
 from tests.transports.aws.stub import REGION
@@ -118,8 +119,9 @@ async def test_a_queue_that_was_just_deleted(stub, mq):
         await mq.declare(Topology().queue("q"))
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("given", ["q.fifo", "http://127.0.0.1/123456789012/q", "arn:aws:sqs:eu-west-1:123456789012:q"])
+@pytest.mark.parametrize(
+    "given", full_after(1, ["q.fifo", "http://127.0.0.1/123456789012/q", "arn:aws:sqs:eu-west-1:123456789012:q"])
+)
 async def test_a_queue_that_is_named_as_for_boto3(mq, given):
     with pytest.raises(acemq.TopologyError, match="write 'q': acemq takes names without"):
         await mq.pull(given, int)

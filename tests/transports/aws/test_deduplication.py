@@ -4,10 +4,11 @@ import pytest
 
 import acemq
 from acemq import MemoryOutboxStore, PublishInterceptor, RoutingSlip, Topology
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until
 
 
-@pytest.fixture(params=["plain", "intercepted"])
+@pytest.fixture(params=full_after(1, ["plain", "intercepted"]))
 async def mq(request, stub):
     async with acemq.connect(stub.url) as mq:
         if request.param == "intercepted":
@@ -39,8 +40,7 @@ async def test_messages_that_share_only_their_id_are_all_stored(stub, mq):
     assert len(set(ids)) == len(ids)  # other queues compare them across groups
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("way", ["envelope", "message_id"])
+@pytest.mark.parametrize("way", full_after(1, ["envelope", "message_id"]))
 async def test_a_handler_can_send_its_message_again_and_again(stub, mq, way):
     handled = []
 
@@ -55,7 +55,6 @@ async def test_a_handler_can_send_its_message_again_and_again(stub, mq, way):
     assert handled == ["m"] * 4
 
 
-@pytest.mark.short(1)
 async def test_a_message_is_replayed_again_and_again(stub, mq):
     await mq.send("f", 1, message_id="m")
     for _ in range(2):
@@ -64,8 +63,7 @@ async def test_a_message_is_replayed_again_and_again(stub, mq):
         assert bodies(stub) == ["1"]
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("way", ["pull", "iterator"])
+@pytest.mark.parametrize("way", full_after(1, ["pull", "iterator"]))
 async def test_a_message_that_is_sent_back_before_it_is_acknowledged_is_not_lost(stub, mq, way):
     async def send_back(message):
         await mq.send("f", message.payload, message_id=message.id)
@@ -80,7 +78,6 @@ async def test_a_message_that_is_sent_back_before_it_is_acknowledged_is_not_lost
             await send_back(await anext(messages))
 
 
-@pytest.mark.short(1)
 async def test_a_pulled_message_is_retried_again_and_again(stub, mq):
     await mq.send("f", 1, message_id="m")
     for attempt in (1, 2, 3):
@@ -89,7 +86,6 @@ async def test_a_pulled_message_is_retried_again_and_again(stub, mq):
         await message.retry(delay=0)
 
 
-@pytest.mark.short(1)
 async def test_one_id_reaches_a_queue_by_each_way(stub, mq):
     topology = Topology().queue("f", ordered=True, dead_letter=True).queue("g", ordered=True)
     for exchange in "xy":
@@ -100,7 +96,6 @@ async def test_one_id_reaches_a_queue_by_each_way(stub, mq):
     assert bodies(stub) == stub.sqs.queues["g.fifo"].bodies == ["1"] * 4
 
 
-@pytest.mark.short(1)
 async def test_a_routing_slip_visits_a_queue_again_and_again(stub, mq):
     async def handle(message):
         visits.append(message.id)
@@ -114,7 +109,6 @@ async def test_a_routing_slip_visits_a_queue_again_and_again(stub, mq):
     assert len(visits) == 3
 
 
-@pytest.mark.short(1)
 @pytest.mark.filterwarnings("ignore:MemoryOutboxStore is no outbox")
 async def test_a_record_of_an_outbox_is_never_taken_for_a_repetition(stub, mq):
     await mq.send("f", 1, message_id="m")

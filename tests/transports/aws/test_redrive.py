@@ -9,6 +9,7 @@ import acemq
 from acemq import Ack, Topology
 from acemq.core import headers as h
 from acemq.core.transport import Verb
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.aws.client import SECOND, numbered
 from tests.transports.aws.stub import refuse
@@ -18,8 +19,7 @@ def redrive(limit):
     return {"aws": {"RedrivePolicy": {"deadLetterTargetArn": "arn", "maxReceiveCount": limit}}}
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("ordered", [False, True], ids=["standard", "fifo"])
+@pytest.mark.parametrize("ordered", full_after(1, [False, True]), ids=["standard", "fifo"])
 async def test_an_orderly_stop_moves_nothing_and_the_start_warns_once(stub, caplog, ordered):
     handled, may_end = [], asyncio.Event()
 

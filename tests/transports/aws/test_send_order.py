@@ -7,6 +7,7 @@ import pytest
 
 import acemq
 from acemq import Draft, MemoryOutboxStore, PublishFailedError, PublishRefusedError, Receipt, Topology
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until
 from tests.transports.aws.client import QUICK, numbered
 from tests.transports.aws.stub import fail_entries, lose_answer
@@ -50,9 +51,10 @@ def hold_until(is_free):
     return fault
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("fault", [fail, fail_unseen])
-@pytest.mark.parametrize(("exchange", "operation"), [("", SEND), ("x", "PublishBatch")], ids=["queue", "topic"])
+@pytest.mark.parametrize("fault", full_after(1, [fail, fail_unseen]))
+@pytest.mark.parametrize(
+    ("exchange", "operation"), full_after(1, [("", SEND), ("x", "PublishBatch")]), ids=["queue", "topic"]
+)
 async def test_a_failed_entry_is_repeated_before_the_next_one_of_its_key(stub, mq, exchange, operation, fault):
     stub.once(operation, fault(1))
     await mq.publish_many(exchange, "f", [1, 2, 3], ordering_key="k")

@@ -7,6 +7,7 @@ import pytest
 
 from acemq.core.transport import Settlement, Verb
 from acemq.transports.rabbitmq import quorum
+from tests.support.tiers import full_after
 from tests.transports.rabbitmq.helpers import Recorder, fill, settle, suspend_leader, until
 
 BEYOND_THE_BROKERS_LIMIT = 100
@@ -31,8 +32,7 @@ async def accept_some(transport, queue, prefetch):
     return subscription
 
 
-@pytest.mark.parametrize("prefetch", [1, 10, 120])
-@pytest.mark.short(1)
+@pytest.mark.parametrize("prefetch", full_after(1, [1, 10, 120]))
 async def test_an_exclusive_subscription_closes_without_changing_the_order(open_transport, declare, prefetch):
     transport, queue = await open_transport(), await declare(type="quorum")
     await fill(transport, queue, 300)

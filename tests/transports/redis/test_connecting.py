@@ -14,6 +14,7 @@ from acemq.core.transport import AccessDenied
 from acemq.jobs import Jobs
 from acemq.ops.setup.doctor import run_checks
 from tests.services.server import LOOPBACK
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until
 
 pytestmark = pytest.mark.services
@@ -77,7 +78,7 @@ async def test_the_rights_of_the_manual_let_a_client_hear_of_failovers(redis_sen
         await until(lambda: "user=app" in sentinel.execute("CLIENT", "LIST", "TYPE", "pubsub"))
 
 
-@pytest.mark.parametrize("group", ["redis_sentinels", "redis_cluster"])
+@pytest.mark.parametrize("group", full_after(1, ["redis_sentinels", "redis_cluster"]))
 async def test_a_silent_source_does_not_delay_the_next(group, request, monkeypatch):
     monkeypatch.setattr(connection, "CONNECT_SECONDS", 3600)
     monkeypatch.setattr(connection, "REPLY_SECONDS", 3600)

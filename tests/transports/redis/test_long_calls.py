@@ -11,6 +11,7 @@ from acemq._drivers.redis.address import RedisNode
 from acemq.connection import runtime_of
 from acemq.core.transport import Settled
 from tests.services.server import LOOPBACK
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, Client
 
@@ -31,8 +32,7 @@ async def test_the_check_for_a_frozen_server_sees_an_upload_over_tls(start_redis
         await connection.reader
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("is_redis", [True, False])
+@pytest.mark.parametrize("is_redis", full_after(1, [True, False]))
 async def test_a_pulled_message_is_forgotten_after_its_lease(redis_url, tmp_path, is_redis):
     async with acemq.connect(redis_url if is_redis else f"sqlite:///{tmp_path}/mq.db") as mq:
         client = Client(runtime_of(mq).transport)

@@ -5,6 +5,7 @@ import pytest
 from acemq.core.transport import Settled
 from acemq.transports.redis import fetch, settle
 from tests.support.cut_off import check_starts_nothing_when_cut_off
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, census, numbered
 
@@ -50,9 +51,8 @@ async def test_settlement_is_given_up_when_its_lease_ends(remote, proxy, caplog)
     await until(lambda: "1 settlements had no answer" in caplog.text)
 
 
-@pytest.mark.short(1)
 @pytest.mark.usefixtures("impatient")
-@pytest.mark.parametrize("is_silent", [False, True])
+@pytest.mark.parametrize("is_silent", full_after(1, [False, True]))
 async def test_exclusive_consumer_that_is_cut_off_starts_no_message(redis_server, proxy, monkeypatch, is_silent):
     monkeypatch.setattr(fetch, "EXCLUSIVE_LEASE_SECONDS", 0.5)
     await check_starts_nothing_when_cut_off(

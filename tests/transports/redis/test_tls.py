@@ -12,6 +12,7 @@ from acemq.jobs import Jobs
 from tests.jobs.cluster import end_of
 from tests.services import RedisCluster, RedisSentinels
 from tests.services.server import LOOPBACK
+from tests.support.tiers import full_after
 from tests.support.waiting import QUICK, until
 from tests.transports.redis.client import LIMIT
 
@@ -51,7 +52,7 @@ def sentinels():
         yield sentinels
 
 
-@pytest.fixture(params=["cluster", "sentinels"])
+@pytest.fixture(params=full_after(1, ["cluster", "sentinels"]))
 def group(request):
     return request.getfixturevalue(request.param)
 
@@ -92,7 +93,6 @@ async def test_certificate_needs_the_address_that_a_node_announces(group):
     await assert_refused(url_of(group), tls_of(group), SecurityError, f"of {LOOPBACK}:.*mismatch.*server_name")
 
 
-@pytest.mark.short(1)
 async def test_unknown_authority_is_refused(group):
     await assert_refused(url_of(group), None, SecurityError, "of localhost:.*ca_file")
 
@@ -104,7 +104,6 @@ async def test_server_name_applies_to_every_node(group):
         await check()
 
 
-@pytest.mark.short(1)
 async def test_settings_of_the_url_apply_to_every_node(group):
     url = f"{group.url}?tls_ca_file={group.nodes[0].ca_file}&tls_server_name="
     await assert_refused(f"{url}other", None, SecurityError, "not valid for 'other'")

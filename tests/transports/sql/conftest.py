@@ -10,11 +10,12 @@ import pytest
 import acemq
 from acemq import AceMQ, Topology
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 
 EVERY = ("sqlite", "postgresql", "mariadb")
 
 
-@pytest.fixture(params=EVERY)
+@pytest.fixture(params=full_after(1, EVERY))
 def url(request: pytest.FixtureRequest, tmp_path: Path) -> str:
     """A database of the test's own, without tables."""
     return url_in(request.param, request, tmp_path)
@@ -38,7 +39,7 @@ class Proxied(NamedTuple):
     proxy: Proxy
 
 
-@pytest.fixture(params=["postgresql", "mariadb"])
+@pytest.fixture(params=full_after(1, ["postgresql", "mariadb"]))
 async def proxied(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Proxied]:
     direct = url_in(request.param, request, tmp_path)
     port = urlsplit(direct).port

@@ -24,6 +24,7 @@ from acemq import (
     Topology,
 )
 from tests.support.depths import has_ready
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 from tests.transports.sql.conftest import url_in
 from tests.transports.sql.engines import engine_for
@@ -100,7 +101,7 @@ async def test_a_routing_key_that_has_no_place_refuses_its_message_alone(
     assert [each.routing_key for each in await mq.pull_many("q", int, most=10)] == kept
 
 
-@pytest.mark.parametrize("url", ["sqlite", "mariadb", "UTF8 asyncpg"], indirect=True)
+@pytest.mark.parametrize("url", full_after(1, ["sqlite", "mariadb", "UTF8 asyncpg"]), indirect=True)
 async def test_the_longest_times_are_kept_beside_other_messages(mq: AceMQ) -> None:
     await mq.declare(Topology().queue("kept", ttl=timedelta.max))
     options: dict[int, Any] = {3: {"expires_in": timedelta.max}, 5: {"delay": timedelta.max}}
@@ -122,7 +123,7 @@ SELECT queue_id, 0, 0, {written_at}, {written_at}, exchange, {key}, headers, {pr
 
 @pytest.mark.parametrize(
     ("url", "key", "read"),
-    [("sqlite", "'k'", "k"), ("mariadb", "x'6bf6'", "k\\xf6"), ("UTF8 asyncpg", "'k'", "k")],
+    full_after(2, [("sqlite", "'k'", "k"), ("mariadb", "x'6bf6'", "k\\xf6"), ("UTF8 asyncpg", "'k'", "k")]),
     indirect=["url"],
 )
 async def test_a_row_that_cannot_be_read_keeps_nobody(mq: AceMQ, url: str, key: str, read: str) -> None:
@@ -169,10 +170,9 @@ async def test_a_callers_connection_of_another_character_set_sends_any_text(mq: 
         assert await other.exists("für 😀")
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize(
     ("url", "options"),
-    [("mariadb", {"connect_args": {"charset": "latin1"}}), ("LATIN1 asyncpg", {}), ("UTF8 asyncpg", {})],
+    full_after(1, [("mariadb", {"connect_args": {"charset": "latin1"}}), ("LATIN1 asyncpg", {}), ("UTF8 asyncpg", {})]),
     indirect=["url"],
 )
 async def test_the_outbox_records_a_failure_of_any_text(mq: AceMQ, url: str, options: dict[str, Any]) -> None:
@@ -189,9 +189,8 @@ async def test_the_outbox_records_a_failure_of_any_text(mq: AceMQ, url: str, opt
     await engine.dispose()
 
 
-@pytest.mark.short(1)
 @pytest.mark.parametrize("url", ["mariadb"], indirect=True)
-@pytest.mark.parametrize("charset", ["utf8", "latin1"])
+@pytest.mark.parametrize("charset", full_after(1, ["utf8", "latin1"]))
 async def test_the_outbox_keeps_names_of_any_text_over_any_connection(mq: AceMQ, url: str, charset: str) -> None:
     engine = engine_for(url, connect_args={"charset": charset, "init_command": "SET sql_mode = ''"})
     store = DbOutboxStore(engine)

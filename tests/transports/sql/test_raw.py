@@ -11,12 +11,13 @@ import pytest
 
 import acemq
 from acemq import AceMQ, Message, PublishRefusedError, Topology
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.sql.conftest import url_in
 from tests.transports.sql.raw_connections import DATABASE_OF, Handle, dial
 
 
-@pytest.fixture(params=DATABASE_OF)
+@pytest.fixture(params=full_after(1, DATABASE_OF))
 def driver(request: pytest.FixtureRequest) -> str:
     name: str = request.param
     return name
@@ -181,7 +182,7 @@ async def test_nothing_is_begun_or_ended_on_it(mq: AceMQ, handle: Handle) -> Non
     await handle.say("ROLLBACK")
 
 
-@pytest.mark.parametrize("driver", ["psycopg, synchronous", "sqlite3"], indirect=True)
+@pytest.mark.parametrize("driver", full_after(1, ["sqlite3", "psycopg, synchronous"]), indirect=True)
 async def test_a_program_without_an_event_loop_sends_on_it(mq: AceMQ, handle: Handle, url: str) -> None:
     def program() -> None:
         if handle.driver == "sqlite3":

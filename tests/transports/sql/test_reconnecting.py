@@ -13,6 +13,7 @@ from acemq.transports.sql import transport
 from acemq.transports.sql.database import ServerDatabase
 from tests.services.server import LOOPBACK
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until
 from tests.transports.sql.parts import parts_of
 
@@ -76,9 +77,8 @@ async def test_a_late_failure_of_a_former_connection_does_not_end_the_new_one(po
         assert reconnector.phase is Phase.CONNECTED
 
 
-@pytest.mark.short(2)
 @pytest.mark.parametrize("autocommit", [True, False])
-@pytest.mark.parametrize("news", ["loss", "new connection"])
+@pytest.mark.parametrize("news", full_after(1, ["loss", "new connection"]))
 async def test_work_does_not_wait_for_its_login_to_a_frozen_server(postgres_url, news, autocommit):
     port = urlsplit(postgres_url).port
     async with Proxy(LOOPBACK, port) as proxy, Proxy(LOOPBACK, port) as frozen, AsyncExitStack() as stack:

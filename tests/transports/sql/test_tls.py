@@ -19,6 +19,7 @@ from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, NEVER, until
 from tests.transports.tls import is_refused_at_once
 
@@ -243,19 +244,21 @@ async def test_one_url_of_a_hoster_serves_all(server, scheme, query, request, ca
 
 @pytest.mark.parametrize(
     ("server", "query", "says"),
-    [
-        ("strict_postgres", "sslrootcert={other}", "certificate"),
-        ("strict_postgres", "sslrootcert={other}&listen=false", "certificate"),
-        ("strict_postgres", "sslrootcert=system", "certificate|sslrootcert|No such file"),
-        ("strict_postgres", "sslmode=require&sslrootcert=/no/such.pem&listen=false", "such.pem of the URL"),
-        ("secured_mariadb", "ssl-mode=VERIFY_CA&ssl-ca={other}", "certificate"),
-        ("secured_mariadb", "ssl-mode=REQUIRED&ssl-ca={other}", "certificate"),
-        ("secured_mariadb", "ssl-mode=VERIFY_IDENTITY", "certificate"),
-        ("strict_postgres", "tls_ca_file={other}", "certificate"),
-        ("secured_mariadb", "tls_verify=true", "certificate"),
-    ],
+    full_after(
+        2,
+        [
+            ("strict_postgres", "sslrootcert={other}", "certificate"),
+            ("strict_postgres", "sslrootcert={other}&listen=false", "certificate"),
+            ("strict_postgres", "sslrootcert=system", "certificate|sslrootcert|No such file"),
+            ("strict_postgres", "sslmode=require&sslrootcert=/no/such.pem&listen=false", "such.pem of the URL"),
+            ("secured_mariadb", "ssl-mode=VERIFY_CA&ssl-ca={other}", "certificate"),
+            ("secured_mariadb", "ssl-mode=REQUIRED&ssl-ca={other}", "certificate"),
+            ("secured_mariadb", "ssl-mode=VERIFY_IDENTITY", "certificate"),
+            ("strict_postgres", "tls_ca_file={other}", "certificate"),
+            ("secured_mariadb", "tls_verify=true", "certificate"),
+        ],
+    ),
 )
-@pytest.mark.short(2)
 async def test_all_check_the_certificate_as_the_url_asks(server, query, says, request, tmp_path) -> None:
     trustme.CA().cert_pem.write_to_path(other := tmp_path / "other.pem")
     url = as_hosters_write(request.getfixturevalue(server), "", query.format(other=other))

@@ -9,6 +9,7 @@ from acemq.jobs import JobFilter, Place
 from acemq.jobs.values import Bury, DeadReason, Requeue, Succeed
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import MINUTE, OPERATOR, SECOND, Bench, retry
+from tests.support.tiers import full_after
 
 
 async def random_step(bench, dice, ids):
@@ -50,8 +51,7 @@ async def history(bench, seed):
     return events
 
 
-@pytest.mark.parametrize("seed", range(3))
-@pytest.mark.short(1)
+@pytest.mark.parametrize("seed", full_after(1, range(3)))
 async def test_the_same_steps_leave_the_same_jobs(bench, seed):
     model = Bench(JobStoreConformance())
     model.store = MemoryJobStore(clock=model.clock)

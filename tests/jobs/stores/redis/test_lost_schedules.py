@@ -7,11 +7,11 @@ from acemq.jobs import Jobs
 from acemq.jobs.values.schedules import ScheduleChange
 from tests.jobs.program import times
 from tests.jobs.stores.redis.server import until_up
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("how", ["flush", "restart"])
+@pytest.mark.parametrize("how", full_after(1, ["flush", "restart"]))
 async def test_schedules_run_again_on_an_emptied_server(redis_server, how):
     async with Jobs(redis_server.url) as jobs:
         runs = []

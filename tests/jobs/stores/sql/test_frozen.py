@@ -11,6 +11,7 @@ from acemq.jobs.values import JobState, Succeed
 from acemq.testing.conformance.jobs.bench import HOUR
 from tests.jobs.databases import async_engine, changed, execute
 from tests.support.proxy import Proxy
+from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
 UNLOCKED = "SELECT id FROM acemq_jobs FOR UPDATE SKIP LOCKED"
@@ -127,8 +128,9 @@ async def test_a_callers_transaction_is_not_ended_on_a_connection_that_the_store
     assert await other.state(run) is JobState.SUCCEEDED
 
 
-@pytest.mark.short(1)
-@pytest.mark.parametrize("right", ["EXECUTE ON FUNCTION pg_terminate_backend", "SELECT ON pg_stat_activity"])
+@pytest.mark.parametrize(
+    "right", full_after(1, ["EXECUTE ON FUNCTION pg_terminate_backend", "SELECT ON pg_stat_activity"])
+)
 async def test_a_user_who_may_end_no_connection_still_recovers_jobs(right, postgres_url, opened, caplog):
     await opened(postgres_url)
     user, password = f"user_{secrets.token_hex(4)}", secrets.token_hex(8)

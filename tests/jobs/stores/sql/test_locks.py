@@ -8,10 +8,11 @@ import sqlalchemy as sa
 from acemq import DbJobStore
 from acemq.jobs import Dedupe, JobContext, Jobs, Until
 from tests.jobs.databases import async_engine, new_database
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until, until_async
 
 
-@pytest.fixture(params=["postgresql", "mariadb"])
+@pytest.fixture(params=full_after(1, ["postgresql", "mariadb"]))
 def url(request):
     return new_database(request, request.param)
 

@@ -264,7 +264,8 @@ async def test_the_repair_releases_the_jobs_behind_one_that_was_deleted_by_hand(
     assert await work_off(bench) == [[second, waiting]]
 
 
-@on(full=SERVERS)
+@pytest.mark.full
+@on(*SERVERS)
 async def test_no_step_reads_the_blocked_jobs_after_a_burst_into_empty_tables(cluster_url, opened):
     """JC-49."""
 
@@ -320,7 +321,7 @@ async def requeue_and_work_off(bench):
 
 
 @pytest.mark.full
-@on("sqlite", full=SERVERS)
+@on("sqlite", *SERVERS)
 async def test_random_steps_have_the_same_effect_as_in_memory(bench):
     """JC-68."""
 
@@ -349,7 +350,8 @@ async def test_random_steps_have_the_same_effect_as_in_memory(bench):
     await requeue_and_work_off(bench)
 
 
-@on(full=SERVERS)
+@pytest.mark.full
+@on(*SERVERS)
 async def test_concurrent_steps_of_every_kind_strand_no_job(bench, engine):
     """JC-28, JC-64."""
 

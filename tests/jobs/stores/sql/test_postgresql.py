@@ -17,6 +17,7 @@ from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.values import Dedupe, EncodedResult, KeptResult, Succeed, Until
 from acemq.testing.conformance.jobs.bench import HOUR, SECOND
 from tests.jobs.databases import UNPREPARED, changed, execute, sync_engine
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until
 
 SETTINGS = """SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings
@@ -24,7 +25,7 @@ WHERE name IN ('enable_seqscan', 'enable_bitmapscan', 'plan_cache_mode', 'idle_i
 OTHERS = "FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
 
 
-@pytest.fixture(params=["asyncpg", "psycopg"])
+@pytest.fixture(params=full_after(1, ["asyncpg", "psycopg"]))
 def url(request, postgres_url):
     return changed(postgres_url, drivername=f"postgresql+{request.param}")
 
@@ -180,7 +181,7 @@ async def test_kept_connections_that_the_server_has_ended_fail_no_call(url, open
 
 
 @pytest.mark.parametrize("size", [1, 3])
-@pytest.mark.parametrize("way", ["asyncpg", "psycopg", pytest.param("pgbouncer", marks=pytest.mark.full)])
+@pytest.mark.parametrize("way", full_after(1, ["asyncpg", "psycopg", "pgbouncer"]))
 async def test_the_pool_of_the_application_keeps_its_settings_and_its_rollbacks(
     postgres_url, request, opened, way, size
 ):

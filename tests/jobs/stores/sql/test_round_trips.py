@@ -211,7 +211,7 @@ async def trips_of_one_job(bench, trips, name):
     return used
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("cluster_url", "expected"),
     [
@@ -230,7 +230,7 @@ async def test_the_round_trips_of_a_single_job(counted, opened, expected):
     assert {step: used[step] for step in expected} == expected
 
 
-@pytest.mark.short
+@pytest.mark.ci
 @pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
 async def test_the_end_of_a_run_causes_a_fetch_only_if_a_job_may_be_held_back(cluster_url, opened):
     bench = await opened(cluster_url)

@@ -24,10 +24,11 @@ from acemq.jobs.values import (
     Until,
 )
 from tests.jobs.databases import async_engine, changed, execute, new_database
+from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT_SECONDS, until, until_async
 
 LEASE = timedelta(minutes=10)
-on_postgresql = pytest.mark.parametrize("url", ["postgresql", "postgresql+psycopg"], indirect=True)
+on_postgresql = pytest.mark.parametrize("url", full_after(1, ["postgresql", "postgresql+psycopg"]), indirect=True)
 
 
 @pytest.fixture(params=["postgresql", "mariadb"])

@@ -47,7 +47,7 @@ async def test_a_job_that_commits_after_its_subqueue_seemed_unused_is_fetched(be
     assert await bench.fetch()
 
 
-@on("sqlite", full=SERVERS)
+@on("sqlite", *SERVERS)
 async def test_the_count_of_a_long_backlog_stops_and_says_so(bench):
     await bench.add(queue="r")
     for more, is_exact in ((10_000, True), (5, False)):
