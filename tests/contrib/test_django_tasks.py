@@ -96,3 +96,25 @@ def test_a_task_runs_in_a_child_process_that_its_time_limit_kills(postgres_url, 
 @pytest.mark.full
 def test_an_atomic_task_ends_with_its_result_in_one_statement_on_postgresql(postgres_url):
     assert "counted" in shell(postgres_url, "from depot.last_statements import main; main()")
+
+
+FIRST_REQUESTS = """
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+together = threading.Barrier(8)
+
+def request(number):
+    together.wait()
+    return pack.enqueue(str(number)).id
+
+with ThreadPoolExecutor(8) as threads:
+    print(len(set(threads.map(request, range(8)))))
+"""
+
+
+@pytest.mark.full
+@pytest.mark.ci
+def test_the_first_requests_of_a_process_can_enqueue_at_once(postgres_url):
+    manage(postgres_url, "migrate")
+    assert shell(postgres_url, FIRST_REQUESTS) == "8\n"

@@ -1,9 +1,9 @@
 """The job store of a Django project."""
 
 import sys
+import threading
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import cached_property
 from typing import Any, cast
 
 from django.db import connections
@@ -87,6 +87,9 @@ class DjangoJobStore:
         self.alias, self._url, self.other, self._table_options = alias, url, other, tables
         self._real: JobStore | None = None
         self._of_test: JobStore | None = None
+        self._database: DjangoJobDatabase | None = None
+        self._making = threading.RLock()
+        """The first requests of a process may come together, and must all get the same database and store."""
 
     @property
     def is_in_database(self) -> bool:
@@ -96,10 +99,13 @@ class DjangoJobStore:
     def is_on_connection_of_test(self) -> bool:
         return self._of_test is not None
 
-    @cached_property
+    @property
     def database(self) -> DjangoJobDatabase:
-        with needing_sql():
-            return DjangoJobDatabase(self.alias, **self._table_options)
+        if self._database is None:
+            with self._making, needing_sql():
+                if self._database is None:
+                    self._database = DjangoJobDatabase(self.alias, **self._table_options)
+        return self._database
 
     @property
     def name(self) -> str:
@@ -238,7 +244,9 @@ class DjangoJobStore:
                 "make it within `with TaskHarness():`"
             )
         if self._real is None:
-            self._real = self._make_store()
+            with self._making:
+                if self._real is None:
+                    self._real = self._make_store()
         return self._real
 
     def _make_store(self) -> JobStore:
