@@ -56,9 +56,11 @@ class Shop:
     async def handled(self):
         return Counter([event for build in self._builds for event in await build.ask("handled")])
 
-    async def until_wanted_are_handled(self):
+    async def until_wanted_are_handled(self, pattern=WIDE):
+        wanted = {event for event in self.wanted if event.partition(":")[0] in KEYS_OF[pattern]}
+
         async def are_handled():
-            return self.wanted <= set(await self.handled())
+            return wanted <= set(await self.handled())
 
         await until_async(are_handled)
 
@@ -74,7 +76,7 @@ class Shop:
         await coming.start()
         await coming.ask("stop")
         await self.publish(wanted_by=coming.pattern)
-        await self.until_drained()
+        await self.until_wanted_are_handled(leaving.pattern)  # The others wait for the coming build.
         await coming.start()
         await self.publish(wanted_by=coming.pattern)
         await leaving.ask("stop")
