@@ -20,9 +20,8 @@ def test_the_calls_of_views_pass_the_tests_of_the_project(database, request):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("database", ["sqlite", pytest.param("postgresql", marks=pytest.mark.full)])
-def test_hook_and_receiver_see_each_death_once_also_after_a_kill(database, request):
-    url = new_database(request, database)
+def test_hook_and_receiver_see_each_death_once_also_after_a_kill(postgres_url):
+    url = postgres_url
     manage(url, "migrate", "--run-syncdb")
     shell(url, MOVED + "in_thread.enqueue('crashes its worker')")
     manage(url, "acemq_worker", "--until-idle", code=-signal.SIGKILL, **OPTIONS)

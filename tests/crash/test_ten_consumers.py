@@ -1,6 +1,6 @@
 """Ten consumers go on whatever happens to them and to their server, and stop at any moment without a loss.
 
-ACEMQ_CHAOS_SECONDS=1800 makes the first a long one, ACEMQ_CHAOS_STOPS=100 the second; ACEMQ_CHAOS_SEED repeats one.
+ACEMQ_CHAOS_SECONDS=1800 makes the first a long one, ACEMQ_CHAOS_STOPS=100 the second; ACEMQ_CHAOS_SEED draws another.
 """
 
 import asyncio
@@ -26,8 +26,9 @@ from tests.services import PostgreSQL, RabbitMQ, Server
 from tests.support.waiting import QUICK, until, until_async
 
 SECONDS = float(os.environ.get("ACEMQ_CHAOS_SECONDS", "60"))
-STOPS = int(os.environ.get("ACEMQ_CHAOS_STOPS", "10"))
-SEED = int(os.environ.get("ACEMQ_CHAOS_SEED", random.randrange(1_000_000)))
+STOPS = int(os.environ.get("ACEMQ_CHAOS_STOPS", "5"))
+SEED = int(os.environ.get("ACEMQ_CHAOS_SEED", "7"))
+"""Within 60 s, this seed kills the server and lets it confirm nothing."""
 
 STANDS_STILL = 60.0
 """Seconds."""

@@ -6,6 +6,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 README = ROOT / "README.md"
+DOCS = ROOT / "docs"
+SNIPPETS = DOCS / "snippets"
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\[[^]]+\]\(([^)\s]+)\)")
 
@@ -25,3 +27,7 @@ def leads_somewhere(link: str, page: Path = README) -> bool:
     file, _, anchor = link.partition("#")
     target = page.parent / file if file else page
     return target.is_file() and (not anchor or anchor in anchors(target))
+
+
+def page(name: str) -> str:
+    return (DOCS / name).read_text()
