@@ -33,9 +33,9 @@ PARALLEL := --numprocesses 4 --dist worksteal
 test: bytecode
 	@$(BIN)/python -m pytest $(PARALLEL) -m "not full" $(ARGS)
 
-# The tests that CI runs besides, on the installed servers.
+# The tests that CI runs besides.
 test-ci: bytecode
-	@$(BIN)/python -m pytest $(PARALLEL) -m "ci and full" $(ARGS)
+	@$(BIN)/python -m tests.full --ci $(ARGS)
 
 # In a new clone, each process of a test run would otherwise compile the same files at the same time.
 # pytest only imports the test files here. It ends with status 5, as it finds no test with these names.

@@ -20,6 +20,7 @@ ROLES = {
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_no_two_classes_share_a_name_unless_they_have_the_same_role():
     package, files = Path(acemq.__file__).parent, defaultdict(list)
     for path in package.rglob("*.py"):

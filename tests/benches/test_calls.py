@@ -24,5 +24,6 @@ def test_a_message_on_rabbitmq_makes_the_known_number_of_calls(job, rabbit_url):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_a_job_on_postgresql_makes_the_known_number_of_calls(postgres_url):
     check("job", postgres_url)

@@ -32,6 +32,7 @@ COSTS = {
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_no_pattern_costs_a_tenth_more_than_is_known(postgres_url, rabbit_url, name):
     def count(program):
         database = postgres_url.replace("postgresql:", "postgresql+asyncpg:")

@@ -196,6 +196,7 @@ def work(tmp_path):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_a_task_finds_the_same_in_a_child_as_in_a_thread(work, tmp_path):
     program = "enqueue(own); in_thread.enqueue(); in_child.enqueue(); sleeps.enqueue()"
     notes, log = work(f"sqlite:///{tmp_path}/shop.db", program, "--concurrency", "1", "-v", "0")

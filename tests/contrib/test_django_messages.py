@@ -11,6 +11,7 @@ import pytest
 
 from tests.contrib.django_depot import ROOT, SERVERS, SITE
 from tests.jobs.databases import DATABASES, execute, new_database
+from tests.support.tiers import in_ci
 from tests.support.waiting import until
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
@@ -69,6 +70,7 @@ def bank(database, request, tmp_path):
     return Bank(new_database(request, database), tmp_path)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("database", ["postgresql"])
 def test_the_harness_of_the_manual_runs_on_a_server_and_warns_of_nothing(bank):
     output = bank.manage("test", "bank", "--noinput")
@@ -102,7 +104,7 @@ async def test_a_worker_sends_the_notice_of_a_final_failure(bank):
         await until(lambda: bank.count("bank_booking WHERE account = 'rejected' AND cents = 5") == 1)
 
 
-@pytest.mark.parametrize("database", SERVERS)
+@pytest.mark.parametrize("database", [*in_ci("postgresql"), "mariadb"])
 async def test_600_entries_are_booked_once_and_in_order_despite_five_kills(bank, database, rabbitmq):
     host = f"bank-{database}"  # the last kill may leave an unacknowledged entry behind
     rabbitmq.ctl("add_vhost", host)

@@ -7,14 +7,15 @@ import sys
 
 import pytest
 
-from tests.contrib.django_depot import ROOT, SERVERS, SITE, labels, manage, shell
-from tests.jobs.databases import DATABASES, execute, new_database
+from tests.contrib.django_depot import ROOT, SITE, labels, manage, shell
+from tests.jobs.databases import execute, new_database
+from tests.support.tiers import in_ci
 
 KEPT = ("without", "killed")
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("database", ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in SERVERS)])
+@pytest.mark.parametrize("database", ["sqlite", *in_ci("postgresql"), "mariadb"])
 def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, request):
     output = manage(new_database(request, database), "test", "--noinput")
     written = len(re.findall(r"\btest_\w+(?=\(self| =)", (SITE / "depot" / "tests.py").read_text()))
@@ -22,7 +23,7 @@ def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, req
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("database", DATABASES)
+@pytest.mark.parametrize("database", ["sqlite", *in_ci("postgresql"), "mariadb"])
 def test_a_job_exists_exactly_when_its_row_does_and_a_worker_runs_it(database, request):
     url = new_database(request, database)
     output = shell(url, "from depot.transactions import main; main()", code=-signal.SIGKILL)

@@ -43,6 +43,7 @@ async def queues(mq: AceMQ, name: str) -> AsyncIterator[dict[Kind, str]]:
     await remove(mq, *found.values())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", full_after(1, KINDS))
 async def test_kill_9_of_a_consumer_loses_nothing_and_every_attempt_is_counted(
     rabbit_url: str, mq: AceMQ, queues: dict[Kind, str], workers: Workers, kind: Kind
@@ -132,6 +133,7 @@ OUTCOMES: dict[str, tuple[Job, dict[str, Any], str, str | None]] = {
 }
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("outcome", full_after(1, OUTCOMES))
 async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers, outcome: str
@@ -163,6 +165,7 @@ async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_crash_between_hop_and_acknowledgement_hops_twice_never_loses(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, name: str, workers: Workers
 ) -> None:
@@ -189,6 +192,7 @@ async def test_a_crash_between_hop_and_acknowledgement_hops_twice_never_loses(
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_message_that_kills_its_process_ends_in_the_dead_letters_and_the_others_are_handled(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queues: dict[Kind, str], workers: Workers
 ) -> None:

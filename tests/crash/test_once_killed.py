@@ -6,7 +6,8 @@ import sys
 
 import pytest
 
-from tests.stores.places import DATABASES, place_at, url_for
+from tests.stores.places import place_at, url_for
+from tests.support.tiers import in_ci
 
 PROGRAM = """
 import asyncio, os, signal, sys
@@ -63,7 +64,7 @@ TABLES = ("debit", "acemq_outbox", "acemq_jobs", "acemq_idempotency WHERE token 
 
 @pytest.mark.full
 @pytest.mark.timeout(240)
-@pytest.mark.parametrize("kind", DATABASES)
+@pytest.mark.parametrize("kind", ["sqlite", *in_ci("postgresql"), "mariadb"])
 async def test_a_kill_at_each_step_leaves_all_or_nothing(kind, request, tmp_path):
     url = url_for(kind, request, tmp_path)
     async with place_at(kind, url) as place:

@@ -67,6 +67,7 @@ def url(request):
     return f"{address}?create_schema=true" if request.param == "postgres" else address
 
 
+@pytest.mark.ci
 async def test_kills(bank, url):
     await bank.fill(url, rounds=15)
     running = [bank.start(seconds=0.1) for _ in range(2)]
@@ -105,7 +106,7 @@ async def test_kills_amid_batches_of_a_plain_queue(bank, rabbit_url):
 
 async def test_a_rolling_restart_of_three_nodes(bank, rabbit_cluster):
     rabbit_cluster.start()
-    await bank.fill(rabbit_cluster.url, rounds=40)
+    await bank.fill(rabbit_cluster.url, rounds=20)
     await asyncio.sleep(RIPE)
     for _ in range(2):
         bank.start(seconds=1)

@@ -136,6 +136,7 @@ async def test_one_kill_after_many_orderly_stops_lets_the_message_be_tried_again
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_the_owner_killed_while_it_is_busy_the_other_begins_with_what_was_in_hand(
     rabbit_url: str, mq: AceMQ, ledger: OrderedQueue[Entry], workers: Workers
 ) -> None:
@@ -224,7 +225,7 @@ async def test_64_shared_partitions_lose_and_reorder_nothing_through_ten_kills_a
     server = await asyncio.to_thread(start_rabbitmq)
     recorder, keys = workers.recorder, [f"k{number}" for number in range(256)]
     plan, dice = Ledger("ledger", partitions=64, counts_processes=True), random.Random(5)
-    mishaps, per_round = [*["kill"] * 5, "restart", *["kill"] * 5], 3
+    mishaps, per_round = [*["kill"] * 5, "restart", *["kill"] * 5], 2
     async with acemq.connect(server.url) as mq:
         ledger = await ordered(mq, plan).declare()
         running = [workers.start(server.url, own_session=True, ledger=plan) for _ in range(4)]

@@ -64,6 +64,7 @@ async def until_ready(mq, ledger, count):
     await until_async(has_so_many)
 
 
+@pytest.mark.ci
 async def test_a_halt_and_a_handover_keep_the_order_of_prefetched_messages(mq, url, name):
     ledger = await filled(mq, name, ENTRIES)
     handled = []

@@ -1,6 +1,7 @@
 """A relay and a unit of work that are killed at each of their steps: at least once, never lost, never half."""
 
 import asyncio
+import os
 import time
 from collections import Counter
 from collections.abc import AsyncIterator
@@ -77,6 +78,7 @@ async def nothing_pending(place: Sql) -> bool:
     return await DbOutboxStore(place.engine).pending_count() == 0
 
 
+@pytest.mark.ci
 @pytest.mark.timeout(120)
 @EACH
 @pytest.mark.parametrize("step", full_after(1, ["after claim", "after publish", "before mark", "after mark"]))
@@ -108,6 +110,7 @@ async def test_a_relay_killed_at_each_step_publishes_everything_with_the_same_id
 
 
 @pytest.mark.full
+@pytest.mark.ci
 @pytest.mark.timeout(120)
 @EACH
 async def test_a_relay_killed_again_and_again_keeps_the_order_of_each_key(
@@ -126,6 +129,7 @@ async def test_a_relay_killed_again_and_again_keeps_the_order_of_each_key(
         assert [id for id in first_seen if id in of_key] == of_key
 
 
+@pytest.mark.ci
 @pytest.mark.timeout(120)
 @EACH
 @pytest.mark.parametrize("step", full_after(2, ["before commit", "after commit", "after acceptance"]))
@@ -295,14 +299,15 @@ async def test_a_broker_that_was_away_costs_no_record_an_attempt(
         assert sorted(await arrived(mq, name)) == ids
 
 
-AWAY = 300.0
+AWAY = 300.0 if os.environ.get("ACEMQ_FULL_SCALE") else 65.0
+"""Seconds. The relay waits 60 s at most for a publish that has timed out."""
 """Seconds."""
 
 
 @pytest.mark.full
 @pytest.mark.timeout(AWAY + 120)
 @pytest.mark.parametrize("place", ["postgresql"], indirect=True)
-async def test_a_broker_that_is_away_for_five_minutes_retires_nothing(
+async def test_a_broker_that_is_away_for_long_retires_nothing(
     place: Sql, name: str, start_rabbitmq: StartRabbitMQ
 ) -> None:
     server, store = await asyncio.to_thread(start_rabbitmq), DbOutboxStore(place.engine)

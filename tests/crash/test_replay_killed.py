@@ -26,6 +26,7 @@ def check(foreign: Foreign, queue: str, every: set[str], *, doubled: tuple[int, 
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_replay_killed_between_copy_and_acknowledgement_doubles_that_one_and_loses_none(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers
 ) -> None:

@@ -50,6 +50,7 @@ def arrived(foreign: Foreign, queue: str) -> Counter[bytes]:
     return Counter(letter.body for letter in foreign.look(queue))
 
 
+@pytest.mark.ci
 async def test_a_scheduler_killed_between_delivery_and_acknowledgement_delivers_that_one_twice_and_loses_none(
     rabbit_url: str, foreign: Foreign, queue: str, workers: Workers
 ) -> None:

@@ -121,6 +121,7 @@ async def see_what_the_script_adds(browser, site, shop):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_in_one_browser(browser, site, shop, monkeypatch):
     """Each view in one of the four looks. The slow test has them all."""
     monkeypatch.setattr(bulk, "SLICE", timedelta.resolution)

@@ -142,6 +142,7 @@ def dropped_in(source):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_no_caller_drops_a_converted_duration():
     sources = {path: path.read_text() for path in Path(acemq.__file__).parent.rglob("*.py")}
     using = {path: text for path, text in sources.items() if CONVERTERS.search(text)}

@@ -33,6 +33,7 @@ def test_the_service_has_at_most_120_lines():
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_the_example_passes_its_own_tests():
     command = [sys.executable, "-m", "pytest", "--quiet", "-p", "no:cacheprovider", "examples/payments"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=100, check=False)

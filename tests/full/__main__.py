@@ -69,14 +69,28 @@ def run_selection(names: list[str], options: list[str]) -> list[str]:
     return [name for name, status in with_tests.items() if status != 0]
 
 
+def run_ci(options: list[str]) -> list[str]:
+    """Run each test with the marker `ci` once, and on the newest servers if their part has it."""
+    newest = PARTS["newest"]
+    elsewhere = [f"--deselect={path}" for path in newest.paths]
+    statuses = {
+        "installed": run_pytest([*elsewhere, "-m", "ci and full and not slow", *options], {}),
+        "newest": run_part(newest, ["-m", "ci and not slow", *options]),
+    }
+    return [name for name, status in statuses.items() if status != 0]
+
+
 def main() -> int | str:
     parser = ArgumentParser("python -m tests.full", description=__doc__, allow_abbrev=False)
     parser.add_argument("--part", choices=PARTS, help="run only this part, even if it has passed")
+    parser.add_argument("--ci", action="store_true", help="run only the tests that CI adds to `make test`")
     chosen, options = parser.parse_known_args()
-    if has_path(options) and not chosen.part:
-        return run_pytest(options, {})
     names = [chosen.part] if chosen.part else list(PARTS)
-    if options:
+    if chosen.ci:
+        failed = run_ci(options)
+    elif has_path(options) and not chosen.part:
+        return run_pytest(options, {})
+    elif options:
         failed = run_selection(names, options)
     else:
         failed = run_recorded(names, Record(ROOT), again=bool(chosen.part))

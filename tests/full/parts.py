@@ -26,6 +26,7 @@ class Part:
 _ON_MYSQL_AND_KAFKA = (
     "versions/test_running.py",
     "transports/kafka/test_patterns.py",
+    "transports/kafka/test_faults.py::test_a_message_that_kills_its_process_is_dead_lettered_and_no_other",
     "transports/sql/test_conformance.py::TestMariaDB",
     "transports/sql/test_logins.py",
     "jobs/stores/sql/test_conformance.py::TestMariadb",

@@ -7,6 +7,7 @@ import pytest
 from tests.released import THIS_VERSION
 from tests.released.handler_process import program
 from tests.stores.places import DATABASES, url_for
+from tests.support.tiers import in_ci
 
 
 @pytest.mark.full
@@ -40,7 +41,7 @@ def test_a_step_runs_once_in_whichever_version_comes_first(released, request, tm
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("kind", DATABASES)
+@pytest.mark.parametrize("kind", ["sqlite", *in_ci("postgresql"), "mariadb"])
 def test_apps_share_claims_records_and_jobs(released, request, tmp_path, kind):
     url, source = url_for(kind, request, tmp_path), Path(__file__).with_name("banking.py").read_text()
     with program(released, url, source) as old:

@@ -20,6 +20,7 @@ MADE_UP = [
 
 
 @pytest.mark.full
+@pytest.mark.ci
 def test_nothing_that_the_manual_has_shown_is_gone():
     lines = RECORD.read_text() + "\n".join(MADE_UP)  # These show that the check notices each kind of loss.
     command = [sys.executable, "-m", "tests.released.documented", "--check"]

@@ -11,15 +11,16 @@ import pytest
 from acemq import FatalError
 from acemq.jobs import DeadReason, Dedupe, JobFilter, Until
 from tests.jobs import shop_saga
-from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.databases import new_database
 from tests.released import jobs_program
 from tests.released.jobs_program import Shop
 from tests.released.limits import WITHIN
+from tests.support.tiers import in_ci
 
 OLD, NEW = "the release", "this version"
 
 
-@pytest.fixture(params=[*DATABASES, "redis"])
+@pytest.fixture(params=["postgresql", "redis"])
 def url(request):
     return new_database(request, request.param)
 
@@ -43,6 +44,7 @@ async def output_of(program):
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("url", ["sqlite", "mariadb", *in_ci("postgresql", "redis")], indirect=True)
 async def test_workers_of_both_versions_run_each_job_once(released, url, shop):
     words = [f"word {number}" for number in range(200)]
     first = await shop.echo.enqueue("first")  # so this version creates the store

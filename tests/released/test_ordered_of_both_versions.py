@@ -61,6 +61,7 @@ async def test_encrypted_keys_keep_their_order_in_both_versions(released, rabbit
         assert await run(consumer, rabbit_url, name, program=program) == "[1, 1, 2, 2, 3, 3, 4, 4]\n"
 
 
+@pytest.mark.ci
 async def test_a_standby_looks_at_the_marker_of_a_released_holder_and_takes_over(
     released, ledger, rabbit_url, name, monkeypatch
 ):

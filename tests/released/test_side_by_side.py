@@ -10,10 +10,12 @@ import pytest
 
 from tests.released import THIS_VERSION
 from tests.released.program import MESSAGES
+from tests.support.tiers import in_ci
 from tests.support.waiting import until
 
 PROGRAM = Path(__file__).with_name("program.py")
 BROKERS = ("sqlite", "postgresql", "mariadb", "redis", "rabbitmq")
+CASES = [*in_ci(*((each, "old") for each in BROKERS)), *((each, "new") for each in BROKERS)]
 
 
 @pytest.fixture
@@ -58,8 +60,7 @@ class Program:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("first", ["old", "new"])
-@pytest.mark.parametrize("url", BROKERS, indirect=True)
+@pytest.mark.parametrize(("url", "first"), CASES, indirect=["url"])
 async def test_both_versions_handle_each_others_messages_once(url, released, tmp_path, first):
     this = tmp_path / "this"
     this.mkdir()

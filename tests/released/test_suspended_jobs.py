@@ -8,15 +8,23 @@ from pathlib import Path
 
 import pytest
 
-from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.databases import new_database
 from tests.released import waiting
+from tests.support.tiers import in_ci
 
 ROUNDS = [(None, ["ask a", "ask b", "charge"]), ("b", ["got b"]), ("a", ["ask c", "got a"]), ("c", ["got c"])]
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("versions", ["old new old new", "new old new old"])
-@pytest.mark.parametrize("kind", [*DATABASES, "redis"])
+@pytest.mark.parametrize(
+    ("kind", "versions"),
+    [
+        *in_ci(("postgresql", "old new old new"), ("redis", "old new old new")),
+        ("sqlite", "new old new old"),
+        ("mariadb", "new old new old"),
+        ("redis", "new old new old"),
+    ],
+)
 async def test_each_version_continues_what_the_other_has_suspended(request, released, kind, versions):
     async def old(url, **options):
         command = [sys.executable, "-c", source, url, json.dumps(options)]

@@ -11,6 +11,8 @@ from tests.stored.programs.claims import Change
 from tests.stored.programs.messages import SECOND, encrypted
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 async def store(url):

@@ -9,6 +9,8 @@ from tests.stored.programs import doubts, emptied
 from tests.stored.programs.once import database_at
 from tests.support.waiting import until
 
+pytestmark = pytest.mark.ci
+
 
 @written_since("0.9", DATABASES)
 async def test_a_message_behind_the_horizon_runs_only_with_force(url, engine):

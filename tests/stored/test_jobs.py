@@ -13,6 +13,8 @@ from tests.stored.programs.jobs import RATE, shop_at
 from tests.stored.programs.once import bookings_on
 from tests.support.waiting import LIMIT
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 async def shop(url):

@@ -1,5 +1,7 @@
 """Messages that a release has left in a broker or in an outbox."""
 
+import pytest
+
 import acemq
 from tests.jobs.databases import DATABASES
 from tests.stored import DATA, since
@@ -8,6 +10,8 @@ from tests.stored.programs import emptied, stop_marks
 from tests.stored.programs.messages import LARGE, claim_check, encrypted, ledger_on, pipeline_on
 from tests.stored.programs.outbox import OWNERS, vaults_on
 from tests.support.waiting import until, until_async
+
+pytestmark = pytest.mark.ci
 
 
 @written_since("first")

@@ -9,6 +9,8 @@ from tests.stored.programs import workflows
 from tests.stored.programs.workflows import MONTH
 from tests.support.waiting import LIMIT
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 async def opened_shop(own_url):

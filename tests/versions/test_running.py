@@ -6,7 +6,7 @@ import pytest
 
 from tests.versions.sets import INSTALLED_SERVERS, SET_VARIABLE, SETS
 
-pytestmark = [pytest.mark.full, pytest.mark.ci]
+pytestmark = pytest.mark.ci
 
 
 def pytest_generate_tests(metafunc):

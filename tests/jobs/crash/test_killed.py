@@ -22,6 +22,7 @@ async def kill_one_worker_at_each_step(cluster):
         await cluster.worked_off()
 
 
+@pytest.mark.ci
 @on(*DATABASES, "redis")
 async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempotent_ones(cluster):
     """JC-01, JC-02"""
@@ -48,6 +49,7 @@ async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempote
         assert [each.outcome for each in await cluster.jobs.store.attempts(end.id)] == ["lost"] * (end.attempt - 1)
 
 
+@pytest.mark.ci
 @on("sqlite", *SERVERS)
 async def test_work_with_finish_in_is_done_once_wherever_its_worker_is_killed(cluster):
     """JC-10"""

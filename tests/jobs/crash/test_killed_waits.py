@@ -10,14 +10,13 @@ from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import Plan, times
 from tests.jobs.waits_program import POINTS, register
+from tests.support.tiers import in_ci
 from tests.support.waiting import until_async
 
 
 @pytest.mark.full
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize(
-    "kind", ["sqlite", *(pytest.param(each, marks=pytest.mark.full) for each in ("postgresql", "mariadb", "redis"))]
-)
+@pytest.mark.parametrize("kind", ["sqlite", *in_ci("postgresql"), "mariadb", "redis"])
 async def test_an_order_killed_at_each_point_of_its_wait_continues_once(request, tmp_path, kind):
     url, clock = new_database(request, kind), AheadClock()
 

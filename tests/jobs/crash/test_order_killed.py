@@ -12,6 +12,7 @@ import pytest
 from acemq.jobs import JobFilter, Place
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES
+from tests.support.tiers import in_ci
 from tests.support.waiting import until, until_async
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
@@ -42,7 +43,7 @@ async def work_off_with_kills(cluster, moments):
     return killed
 
 
-@on(*DATABASES, "redis")
+@on("sqlite", "mariadb", *in_ci("postgresql", "redis"))
 async def test_jobs_of_50_locks_run_in_order_and_never_two_at_once(cluster):
     """JC-42, JC-47."""
     locks = [f"account-{random.randrange(50)}" for _ in range(LOCKED_JOBS)]

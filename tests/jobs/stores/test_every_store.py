@@ -56,6 +56,7 @@ async def history(make_store):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 @on(*DATABASES, "redis")
 async def test_delays_retries_keys_and_operators_leave_the_same_history_as_in_memory(cluster_url):
     """JC-68"""

@@ -78,9 +78,7 @@ class OnAws(TransportConformance):
         return BROKEN.encode()
 
 
-@pytest.mark.full
-class TestStub(OnAws):
-    label = "aws"
+class OnStub(OnAws):
     slow = WAITING | LARGE | WATCHING
 
     @pytest.fixture(autouse=True)
@@ -109,7 +107,13 @@ class TestStub(OnAws):
 
 
 @pytest.mark.full
-class TestUnrulyStub(TestStub):
+@pytest.mark.ci
+class TestStub(OnStub):
+    label = "aws"
+
+
+@pytest.mark.full
+class TestUnrulyStub(OnStub):
     label = "aws, unruly stub"
 
     @pytest.fixture(autouse=True)

@@ -32,6 +32,7 @@ asyncio.run(main())
 
 
 @pytest.mark.full
+@pytest.mark.ci
 @pytest.mark.parametrize("ordered", [False, pytest.param(True, marks=pytest.mark.full)], ids=["standard", "fifo"])
 async def test_kill_9_of_a_consumer_repeats_its_running_message_and_loses_none(stub, ordered):
     async def handle(message):

@@ -17,6 +17,7 @@ from tests.transports.kafka.client import Inbox
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_retry_a_dead_letter_and_a_replay_reach_no_other_service(mq, other):
     both = Topology().exchange("news", "fanout").queue("mail").queue("books").bind("mail", "news").bind("books", "news")
     await mq.declare(both)

@@ -9,6 +9,7 @@ from tests.transports.rabbitmq.conformance import node as node
 
 
 @pytest.mark.full
+@pytest.mark.ci
 class TestQuorum(OnRabbitMQ):
     label = "rabbitmq"
     length_slack = 1
@@ -22,6 +23,7 @@ class TestClassic(OnRabbitMQ):
 
 @pytest.mark.parametrize("raw", [b"\x80\x00\xc8ab", b"\x20\x00\x00\x00\x00\x04\x01a?x"], ids=["a property", "a header"])
 @pytest.mark.full
+@pytest.mark.ci
 def test_the_broker_refuses_a_malformed_message(node: RabbitMQ, raw: bytes) -> None:
     """Hence no hook for one: nobody can put it there."""
     wire = Wire(node.url)

@@ -62,6 +62,7 @@ async def test_an_outbox_record_that_the_broker_refuses_is_retired_alone(mq: Ace
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_of_a_batch_the_refused_message_fails_alone(mq: AceMQ, name: str) -> None:
     await mq.declare(Topology().queue(name, type="classic"))
     for _ in range(2):  # the second time it is known before it is written
@@ -76,6 +77,7 @@ async def test_of_a_batch_the_refused_message_fails_alone(mq: AceMQ, name: str) 
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_refusal_that_names_nothing_is_traced_to_its_message(mq: AceMQ, name: str) -> None:
     await mq.declare(Topology().queue(name, type="classic"))
     good = [asyncio.create_task(mq.send(name, number)) for number in range(20)]

@@ -75,6 +75,7 @@ def faults_of(server: RedisServer) -> TcpFaults:
 
 
 @pytest.mark.full
+@pytest.mark.ci
 class TestRedis(OnRedis):
     label = "redis"
     slow = LONG

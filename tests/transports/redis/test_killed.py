@@ -16,6 +16,7 @@ from tests.transports.redis.client import SECOND, assert_drained, key, numbered
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_client_killed_after_each_of_its_commands_loses_nothing(redis_url, open_client):
     command = [sys.executable, "-m", "tests.transports.redis.killed_client", redis_url]
     output = await asyncio.to_thread(subprocess.check_output, command, cwd=Path(__file__).parents[3], timeout=120)

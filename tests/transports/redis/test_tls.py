@@ -98,6 +98,7 @@ async def test_unknown_authority_is_refused(group):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_server_name_applies_to_every_node(group):
     await assert_refused(url_of(group), tls_of(group, server_name="other"), SecurityError, "not valid for 'other'")
     async with program(group.url, tls_of(group, server_name="localhost")) as check:

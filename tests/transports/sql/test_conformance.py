@@ -187,6 +187,7 @@ class OnServer(TransportConformance):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 class TestPostgreSQL(OnServer):
     label = "postgresql"
     driver = "postgresql+asyncpg"

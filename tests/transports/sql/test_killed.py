@@ -39,6 +39,7 @@ def record(tmp_path: Path) -> Record:
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_consumer_killed_at_each_step_loses_nothing(mq: AceMQ, url: str, record: Record) -> None:
     """Killed twice at each; what it had in hand comes again, and nothing else does."""
     total, kills, workers = 1_000, 2 * len(POINTS), list[Worker]()
@@ -277,6 +278,7 @@ asyncio.run(main())
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_what_a_killed_exclusive_consumer_had_in_hand_comes_first_though_its_lease_goes_on(
     mq: AceMQ, url: str
 ) -> None:

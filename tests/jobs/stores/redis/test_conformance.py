@@ -36,6 +36,7 @@ class OnRedis(JobStoreConformance):
 
 
 @pytest.mark.full
+@pytest.mark.ci
 class TestRedis(OnRedis):
     label = "jobs on Redis"
 

@@ -118,13 +118,16 @@ class OnServer(OnDatabase):
         return self.store(faults.url, clock=clock), faults
 
 
-@pytest.mark.full
-class TestPostgresql(OnServer):
-    label = "jobs on PostgreSQL"
-
+class OnPostgresql(OnServer):
     @pytest.fixture(autouse=True)
     def database(self, postgresql, on_postgresql):
         self.use(postgresql, on_postgresql)
+
+
+@pytest.mark.full
+@pytest.mark.ci
+class TestPostgresql(OnPostgresql):
+    label = "jobs on PostgreSQL"
 
 
 @pytest.mark.full
@@ -137,7 +140,7 @@ class TestMariadb(OnServer):
 
 
 @pytest.mark.full
-class TestPsycopg(TestPostgresql):
+class TestPsycopg(OnPostgresql):
     label = "jobs on PostgreSQL, psycopg"
 
     def store(self, url, **options):
