@@ -184,7 +184,10 @@ async def test_a_disk_that_is_full_for_over_an_hour_ends_nothing_and_the_oldest_
     imports.app.consume("orders", int)(imports.load)
 
     def named():
-        return [each.getMessage() for each in caplog.records if TOO_LARGE in each.getMessage()]
+        """The report of a stalled consumer can quote the same text."""
+        return [
+            each.getMessage() for each in caplog.records if each.module == "outages" and TOO_LARGE in each.getMessage()
+        ]
 
     async with running(imports.app, imports.outbox) as h:
         await h.mq.send("orders", 100, message_id="oldest")

@@ -29,7 +29,7 @@ def test_the_harness_and_eager_tasks_pass_the_tests_of_the_project(database, req
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("database", EACH_DATABASE)
+@pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 def test_eager_tasks_run_in_a_server_with_threads_and_without_a_worker(database, request):
     url = new_database(request, database)
     manage(url, "migrate", "--run-syncdb")

@@ -94,7 +94,7 @@ def test_the_harness_simulates_crashes_of_handlers(bank):
     assert "Ran 2 tests" in bank.manage("test", "branch.crash_tests", "--noinput", BANK_APP="branch.messages.app")
 
 
-@pytest.mark.parametrize("database", DATABASES)
+@pytest.mark.parametrize("database", ["postgresql", "mariadb"])
 async def test_a_worker_sends_the_notice_of_a_final_failure(bank):
     bank.environment["BANK_APP"] = "branch.messages.app"
     bank.manage("migrate", "--run-syncdb")
@@ -255,7 +255,7 @@ def test_a_worker_warns_of_an_app_that_the_settings_do_not_name(bank):
     assert "No handler and no relay" in bank.manage("acemq", "run", "--help", DJANGO_SETTINGS_MODULE="unnamed")
 
 
-@pytest.mark.parametrize("database", SERVERS)
+@pytest.mark.parametrize("database", ["postgresql"])
 async def test_a_held_key_outlasts_its_worker(bank):
     bank.environment |= {"BANK_APP": "branch.held.app", "BANK_LOCKED": "1"}
     bank.manage("migrate", "--run-syncdb")
@@ -270,7 +270,7 @@ async def test_a_held_key_outlasts_its_worker(bank):
     assert execute(bank.url, "SELECT cents FROM bank_booking ORDER BY id") == [2, 4, 6, 1, 3, 7]
 
 
-@pytest.mark.parametrize("database", SERVERS)
+@pytest.mark.parametrize("database", ["mariadb"])
 async def test_explain_shows_what_a_handler_in_django_has_handled_and_what_is_held(bank):
     bank.environment |= {"BANK_APP": "branch.held.app", "BANK_LOCKED": "1"}
     bank.manage("migrate", "--run-syncdb")

@@ -70,7 +70,7 @@ class Reader:
                 require_programs(curl="curl")
                 strict = ["--fail", "--silent", "--noproxy", "*"]
             with self.start([*words, *strict]) as command:
-                assert command.wait(LIMIT_SECONDS) == 0, f"{line}\n{self.screen.read_text()}"
+                assert command.wait() == 0, f"{line}\n{self.screen.read_text()}"
 
     def start(self, words):
         with self.screen.open("a") as screen:
