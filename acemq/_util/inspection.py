@@ -249,6 +249,24 @@ def implements[T](value: object, protocol: Callable[..., T]) -> TypeIs[T]:
     return True
 
 
+def missing_members(value: object, protocol: Callable[..., object]) -> list[str]:
+    """Return the sorted names of the members of a `Protocol` that the object lacks.
+
+    Beyond what `implements` sees, a member is missing if a subclass has only inherited its empty body.
+    """
+    missing: list[str] = []
+    for name, is_method in _members(protocol):
+        member = getattr(value, name, _MISSING)
+        declared = getattr(protocol, name, _MISSING)
+        if is_method:
+            is_empty = member is None or getattr(member, "__func__", None) is declared
+        else:
+            is_empty = isinstance(declared, property) and getattr(type(value), name, None) is declared
+        if member is _MISSING or is_empty:
+            missing.append(name)
+    return missing
+
+
 @functools.cache
 def _members(protocol: Any) -> tuple[tuple[str, bool], ...]:
     """The public names of a protocol, each with whether it is a method."""
