@@ -35,12 +35,12 @@ _SHARED_FILES = (
     *("prelude", "storage", "layout", "jobs", "order", "audit", "breakers", "rates", "enqueueing", "groups"),
     *("running", "settling"),
 )
-"""A file can use what those before it define."""
+"""A file can use what those before it export."""
 _PARTS = (
     ("limits", "walks", "rounds", "choosing", "fetching"),
     ("reading", "signals", "controls", "recovery", "schedules", "retention"),
 )
-"""Each has a scope of its own, as Lua allows 200 local names. A call skips the parts after the one with its step."""
+"""A part sees the shared files, but no other part. A call skips the parts after the one with its step."""
 
 
 def _join(*names: str) -> str:

@@ -19,6 +19,7 @@ from acemq import (
     Tls,
 )
 from acemq.jobs import JobFilter, Jobs, Place, Retention
+from acemq.jobs.stores.redis.runner import SCRIPT
 from acemq.jobs.values import (
     CompletedKey,
     DeadReason,
@@ -304,3 +305,9 @@ async def test_suspended_jobs_leave_room_for_new_ones(redis_server, opened):
     await bench.store.signal(Signal(job_id=asleep, name="a", value=EncodedResult("1", "application/json")))
     with pytest.raises(StoreFullError):
         await bench.add()
+
+
+def test_the_script_has_room_for_50_more_local_names(redis_server):
+    source = "".join(f"local spare_{number}\n" for number in range(50)).encode() + SCRIPT.source
+    digest = redis_server.execute("SCRIPT", "LOAD", source)  # Lua refuses to compile more than 200
+    assert redis_server.execute("SCRIPT", "EXISTS", digest) == [1]

@@ -1,72 +1,76 @@
 -- Counts the starts of jobs toward their limits, and holds groups.
 
-local ENDED_HOLD_KEPT = 60 * MINUTE -- as in `acemq.jobs.values.costs`
+local limits_of, admit, have_room, cost_of, use_room
 
--- Return the limits of a queue and a task. Only that of the task counts costs.
-local function limits_of(queue, of_task)
-  local found = {}
-  append(found, queue.rate and { key = 'queue:' .. queue.name, rate = queue.rate })
-  append(found, of_task and { key = of_task.key, rate = of_task.rate, counts_costs = true })
-  return found
-end
+do
+  local ENDED_HOLD_KEPT = 60 * MINUTE -- as in `acemq.jobs.values.costs`
 
--- Hold a group at least until `held_until`, and keep its record at least until `kept_until`.
-local function keep_group(queue, turn, held_until, kept_until)
-  local id = queue .. ' ' .. turn
-  local record = GroupRates:edit(id)
-  record.held_until = max(record.held_until, held_until)
-  record.kept_until = max(record.kept_until, kept_until, record.held_until + ENDED_HOLD_KEPT)
-  local entry = record.held_until > 0 and stamp[record.held_until] .. turn or nil
-  GroupRates:put_dated(id, record, record.kept_until, { ['holds:' .. queue] = entry })
-end
-
-function steps.hold_group(request)
-  keep_group(request.queue, turn_of[request.group], now + request.delay, now)
-end
-
--- Count a start for all its limits, or for none.
-local function admit(queue, start)
-  local limits, of_group, cost = limits_of(queue, start.rate), start.group_limit, start.cost or 1
-  local turn = of_group and turn_of[of_group.group]
-  local window = turn and group_windows[queue.name .. ' ' .. turn]
-  if turn and hold_of(queue.name, turn) then
-    return false
-  elseif turn and window:room(of_group.rate) <= 0 then -- The rate is lower than that of the last start.
-    keep_group(queue.name, turn, window:next_start(of_group.rate), now)
-    return false
+  -- Return the limits of a queue and a task. Only that of the task counts costs.
+  function limits_of(queue, of_task)
+    local found = {}
+    append(found, queue.rate and { key = 'queue:' .. queue.name, rate = queue.rate })
+    append(found, of_task and { key = of_task.key, rate = of_task.rate, counts_costs = true })
+    return found
   end
-  for _, limit in ipairs(limits) do
-    if windows[limit.key]:room(limit.rate) <= 0 then
+
+  -- Hold a group at least until `held_until`, and keep its record at least until `kept_until`.
+  local function keep_group(queue, turn, held_until, kept_until)
+    local id = queue .. ' ' .. turn
+    local record = GroupRates:edit(id)
+    record.held_until = max(record.held_until, held_until)
+    record.kept_until = max(record.kept_until, kept_until, record.held_until + ENDED_HOLD_KEPT)
+    local entry = record.held_until > 0 and stamp[record.held_until] .. turn or nil
+    GroupRates:put_dated(id, record, record.kept_until, { ['holds:' .. queue] = entry })
+  end
+
+  function steps.hold_group(request)
+    keep_group(request.queue, turn_of[request.group], now + request.delay, now)
+  end
+
+  -- Count a start for all its limits, or for none.
+  function admit(queue, start)
+    local limits, of_group, cost = limits_of(queue, start.rate), start.group_limit, start.cost or 1
+    local turn = of_group and turn_of[of_group.group]
+    local window = turn and group_windows[queue.name .. ' ' .. turn]
+    if turn and hold_of(queue.name, turn) then
+      return false
+    elseif turn and window:room(of_group.rate) <= 0 then -- The rate is lower than that of the last start.
+      keep_group(queue.name, turn, window:next_start(of_group.rate), now)
       return false
     end
-  end
-  for _, limit in ipairs(limits) do
-    index.rates:add(limit.key)
-    windows[limit.key]:count_start(limit.rate, limit.counts_costs and cost or 1)
-  end
-  if turn then
-    window:count_start(of_group.rate, cost)
-    keep_group(queue.name, turn, 0, now + of_group.rate.per)
-  end
-  return true
-end
-
-local function have_room(limits)
-  for position = 1, #limits do
-    if limits[position].room <= 0 then
-      return false
+    for _, limit in ipairs(limits) do
+      if windows[limit.key]:room(limit.rate) <= 0 then
+        return false
+      end
     end
+    for _, limit in ipairs(limits) do
+      index.rates:add(limit.key)
+      windows[limit.key]:count_start(limit.rate, limit.counts_costs and cost or 1)
+    end
+    if turn then
+      window:count_start(of_group.rate, cost)
+      keep_group(queue.name, turn, 0, now + of_group.rate.per)
+    end
+    return true
   end
-  return true
-end
 
-local function cost_of(id)
-  return (Jobs:get(id) or NONE).cost or 1
-end
+  function have_room(limits)
+    for position = 1, #limits do
+      if limits[position].room <= 0 then
+        return false
+      end
+    end
+    return true
+  end
 
-local function use_room(limits, id)
-  for position = 1, #limits do
-    local limit = limits[position]
-    limit.room = limit.room - (limit.counts_costs and cost_of(id) or 1)
+  function cost_of(id)
+    return (Jobs:get(id) or NONE).cost or 1
+  end
+
+  function use_room(limits, id)
+    for position = 1, #limits do
+      local limit = limits[position]
+      limit.room = limit.room - (limit.counts_costs and cost_of(id) or 1)
+    end
   end
 end

@@ -1,5 +1,8 @@
 -- What all files share. They are joined to one script, and each call runs one function of `steps`.
 --
+-- Lua allows a script 200 local names at a time. So a file opens with the names that it exports to later files, and
+-- keeps all others within `do ... end`. This file and `layout.lua` export all their names.
+--
 -- KEYS: the record of the store, and a key that never exists.
 -- ARGV: the prefix of all keys, the channel, the step, its arguments as MessagePack, and in tests the time.
 -- Times and durations are microseconds.

@@ -1,7 +1,7 @@
 -- Rate limits. A window has the starts of one limit within its last period.
 
--- By the key of a limit, and by `{queue} {turn}`. The block keeps their other names out of the 200 that Lua allows.
-local windows, group_windows
+local windows, group_windows, hold_of, count_held_groups, runnable_from
+
 do
   local MAX_OLD_STARTS_PER_STEP = 1000
   local LONGEST_EXCESS = 24 * 60 * MINUTE -- as in `acemq.jobs.values.costs`
@@ -26,10 +26,12 @@ do
     return setmetatable(window, Window)
   end
 
+  -- By the key of a limit.
   windows = lazy(function(key)
     return new_window(Rates, key, key)
   end)
 
+  -- By `{queue} {turn}`.
   group_windows = lazy(function(id)
     return new_window(GroupRates, id, 'group:' .. id)
   end)
@@ -85,21 +87,21 @@ do
     end
     record.held_until = self:next_start(rate) or record.held_until
   end
-end
 
--- Return the end of the hold of a group, if it is held.
-local function hold_of(queue, turn)
-  local record = GroupRates:get(queue .. ' ' .. turn)
-  return record and record.held_until > now and record.held_until or nil
-end
+  -- Return the end of the hold of a group, if it is held.
+  function hold_of(queue, turn)
+    local record = GroupRates:get(queue .. ' ' .. turn)
+    return record and record.held_until > now and record.held_until or nil
+  end
 
-local function count_held_groups(queue)
-  return index['holds:' .. queue]:count({ first = stamp[now + 1] })
-end
+  function count_held_groups(queue)
+    return index['holds:' .. queue]:count({ first = stamp[now + 1] })
+  end
 
--- Return a due time, or the end of the last hold by a rate limit if that is later.
-local function runnable_from(queue, task, group, due_at)
-  local of_queue, of_task = Rates:get('queue:' .. queue) or NONE, Rates:get('task:' .. task) or NONE
-  local of_group = group and GroupRates:get(queue .. ' ' .. turn_of[group]) or NONE
-  return max(due_at, of_queue.held_until or 0, of_task.held_until or 0, of_group.held_until or 0)
+  -- Return a due time, or the end of the last hold by a rate limit if that is later.
+  function runnable_from(queue, task, group, due_at)
+    local of_queue, of_task = Rates:get('queue:' .. queue) or NONE, Rates:get('task:' .. task) or NONE
+    local of_group = group and GroupRates:get(queue .. ' ' .. turn_of[group]) or NONE
+    return max(due_at, of_queue.held_until or 0, of_task.held_until or 0, of_group.held_until or 0)
+  end
 end

@@ -1,151 +1,153 @@
 -- Deletes what is older than its retention. No key has a time-to-live, as its entries in indexes would stay.
 
-function steps.lease_retention(request)
-  local lease = Store:get('retention')
-  if lease and lease.worker ~= request.worker and lease.expires_at > now then
-    return lease.expires_at - now
-  end
-  Store:put('retention', { worker = request.worker, expires_at = now + request.lease })
-  return 0
-end
-
-local MAX_SKIPPED_SAGAS = 10000
-
--- Remove and return the first entries until `time`, but not those of half done sagas.
-local function pop_expired(place, group, time, most)
-  local list, half_done = index[place .. ':group:' .. group], index['dead:fault:' .. HALF_DONE_FAULT]
-  if place ~= 'dead' or not string.find(group, ' saga%.') then
-    return list:pop_until(time, most)
-  end
-  local old = {}
-  for _, entry in ipairs(list:first_until(time, most + min(half_done:count(NONE), MAX_SKIPPED_SAGAS))) do
-    if #old < most and not half_done:has(entry) then
-      list:remove(entry)
-      append(old, entry)
+do
+  function steps.lease_retention(request)
+    local lease = Store:get('retention')
+    if lease and lease.worker ~= request.worker and lease.expires_at > now then
+      return lease.expires_at - now
     end
+    Store:put('retention', { worker = request.worker, expires_at = now + request.lease })
+    return 0
   end
-  return old
-end
 
-local function purge_jobs(place, setting, default, most)
-  local count = 0
-  for _, group in ipairs(index.groups:all()) do
-    local kept = Queues:get(string.match(group, '%S+'))[setting] or default
-    local old = kept and pop_expired(place, group, now - kept, most - count) or NONE
-    for _, job in ipairs(Jobs:get_all(map(old, after_time))) do
-      Job.delete(job, place)
+  local MAX_SKIPPED_SAGAS = 10000
+
+  -- Remove and return the first entries until `time`, but not those of half done sagas.
+  local function pop_expired(place, group, time, most)
+    local list, half_done = index[place .. ':group:' .. group], index['dead:fault:' .. HALF_DONE_FAULT]
+    if place ~= 'dead' or not string.find(group, ' saga%.') then
+      return list:pop_until(time, most)
     end
-    count = count + #old
-  end
-  return count
-end
-
-local function purge_dated(records, kept, most)
-  local old = kept and records:by_time():pop_until(now - kept, most) or NONE
-  for _, entry in ipairs(old) do
-    records:delete_dated(after_time(entry))
-  end
-  return #old
-end
-
-local function purge_starts(most)
-  local count = 0
-  for _, key in ipairs(index.rates:all()) do
-    count = count + #index['starts:' .. key]:pop_until(now - Rates:get(key).per, most - count)
-  end
-  return count
-end
-
-local function purge_idle_groups(most)
-  local idle = GroupRates:by_time():pop_until(now, most)
-  for _, id in ipairs(map(idle, after_time)) do
-    GroupRates:delete_dated(id)
-    index['starts:group:' .. id]:delete()
-  end
-  return #idle
-end
-
-local function forget_empty_indexes()
-  for _, group in ipairs(index.groups:all()) do
-    local name = ':group:' .. group
-    if not (index['active' .. name]:first() or index['archive' .. name]:first() or index['dead' .. name]:first()) then
-      index.groups:remove(group)
+    local old = {}
+    for _, entry in ipairs(list:first_until(time, most + min(half_done:count(NONE), MAX_SKIPPED_SAGAS))) do
+      if #old < most and not half_done:has(entry) then
+        list:remove(entry)
+        append(old, entry)
+      end
     end
+    return old
   end
-  for _, queue in ipairs(index.queues:all()) do
-    Groups.forget_unused(Queues:get(queue))
-    for _, subqueue in ipairs(subqueues_of(queue)) do
-      if not subqueue.jobs:first() then
-        index['subqueues:' .. queue]:remove(subqueue.name)
+
+  local function purge_jobs(place, setting, default, most)
+    local count = 0
+    for _, group in ipairs(index.groups:all()) do
+      local kept = Queues:get(string.match(group, '%S+'))[setting] or default
+      local old = kept and pop_expired(place, group, now - kept, most - count) or NONE
+      for _, job in ipairs(Jobs:get_all(map(old, after_time))) do
+        Job.delete(job, place)
+      end
+      count = count + #old
+    end
+    return count
+  end
+
+  local function purge_dated(records, kept, most)
+    local old = kept and records:by_time():pop_until(now - kept, most) or NONE
+    for _, entry in ipairs(old) do
+      records:delete_dated(after_time(entry))
+    end
+    return #old
+  end
+
+  local function purge_starts(most)
+    local count = 0
+    for _, key in ipairs(index.rates:all()) do
+      count = count + #index['starts:' .. key]:pop_until(now - Rates:get(key).per, most - count)
+    end
+    return count
+  end
+
+  local function purge_idle_groups(most)
+    local idle = GroupRates:by_time():pop_until(now, most)
+    for _, id in ipairs(map(idle, after_time)) do
+      GroupRates:delete_dated(id)
+      index['starts:group:' .. id]:delete()
+    end
+    return #idle
+  end
+
+  local function forget_empty_indexes()
+    for _, group in ipairs(index.groups:all()) do
+      local name = ':group:' .. group
+      if not (index['active' .. name]:first() or index['archive' .. name]:first() or index['dead' .. name]:first()) then
+        index.groups:remove(group)
+      end
+    end
+    for _, queue in ipairs(index.queues:all()) do
+      Groups.forget_unused(Queues:get(queue))
+      for _, subqueue in ipairs(subqueues_of(queue)) do
+        if not subqueue.jobs:first() then
+          index['subqueues:' .. queue]:remove(subqueue.name)
+        end
       end
     end
   end
-end
 
-function steps.purge_expired(request)
-  local retention, most = request.retention, request.most
-  local purged = {
-    done = purge_jobs('archive', 'keep_done', retention.done, most),
-    dead = purge_jobs('dead', 'keep_dead', retention.dead, most),
-    keys = purge_dated(DedupeKeys, 0, most) + purge_dated(Claims, 0, most),
-    other = purge_dated(Results, 0, most)
-      + purge_dated(Audit, retention.audit, most)
-      + purge_dated(Points, retention.series, most)
-      + purge_dated(Occurrences, retention.occurrences, most)
-      + purge_dated(Scopes, request.scopes, most)
-      + purge_dated(Workers, request.workers, most)
-      + purge_starts(most)
-      + purge_idle_groups(most),
-  }
-  if max(purged.done, purged.dead) < most then
-    forget_empty_indexes()
-  end
-  return purged
-end
-
--- The operations of `acemq.jobs.stores.cancelled`.
-
-local function is_expired(job, kept)
-  return job ~= nil and job.state == 'dead' and job.finished_at <= now - kept and not Queues:get(job.queue).keep_dead
-end
-
--- Returns a page, and the entry after which the next one begins. A compensated saga is stored as cancelled.
-function steps.cancelled(request)
-  local entries = index['dead:reason:cancelled']:after(request.after, request.most, stamp[now - request.kept + 1])
-  local ids = {}
-  for _, job in ipairs(Jobs:get_all(map(entries, after_time))) do
-    if job.fault ~= HALF_DONE_FAULT and is_expired(job, request.kept) then
-      append(ids, job.id)
+  function steps.purge_expired(request)
+    local retention, most = request.retention, request.most
+    local purged = {
+      done = purge_jobs('archive', 'keep_done', retention.done, most),
+      dead = purge_jobs('dead', 'keep_dead', retention.dead, most),
+      keys = purge_dated(DedupeKeys, 0, most) + purge_dated(Claims, 0, most),
+      other = purge_dated(Results, 0, most)
+        + purge_dated(Audit, retention.audit, most)
+        + purge_dated(Points, retention.series, most)
+        + purge_dated(Occurrences, retention.occurrences, most)
+        + purge_dated(Scopes, request.scopes, most)
+        + purge_dated(Workers, request.workers, most)
+        + purge_starts(most)
+        + purge_idle_groups(most),
+    }
+    if max(purged.done, purged.dead) < most then
+      forget_empty_indexes()
     end
+    return purged
   end
-  return { ids, entries[request.most] or false }
-end
 
--- Returns followers, for how many of the jobs it has found all, and the last dependant that it has read of the next.
-function steps.followers(request)
-  local found, after, left = {}, request.after, request.most
-  for position, id in ipairs(request.ids) do
-    local ids = index['dependants:' .. id]:after(after, left)
-    for _, job in ipairs(Jobs:get_all(ids)) do
-      if job.state == 'dead' and job.reason == 'dependency' then
-        append(found, { job.id, id, is_expired(job, request.kept) })
+  -- The operations of `acemq.jobs.stores.cancelled`.
+
+  local function is_expired(job, kept)
+    return job ~= nil and job.state == 'dead' and job.finished_at <= now - kept and not Queues:get(job.queue).keep_dead
+  end
+
+  -- Returns a page, and the entry after which the next one begins. A compensated saga is stored as cancelled.
+  function steps.cancelled(request)
+    local entries = index['dead:reason:cancelled']:after(request.after, request.most, stamp[now - request.kept + 1])
+    local ids = {}
+    for _, job in ipairs(Jobs:get_all(map(entries, after_time))) do
+      if job.fault ~= HALF_DONE_FAULT and is_expired(job, request.kept) then
+        append(ids, job.id)
       end
     end
-    if #ids == left then
-      return { found, position - 1, ids[left] }
-    end
-    after, left = '', left - #ids
+    return { ids, entries[request.most] or false }
   end
-  return { found, #request.ids, '' }
-end
 
-function steps.delete_expired(request)
-  Jobs:load(request.ids)
-  for position, id in ipairs(request.ids) do
-    if not is_expired(Jobs:get(id), request.kept) then
-      return position - 1
+  -- Returns followers, for how many of the jobs it has found all, and the last dependant that it has read of the next.
+  function steps.followers(request)
+    local found, after, left = {}, request.after, request.most
+    for position, id in ipairs(request.ids) do
+      local ids = index['dependants:' .. id]:after(after, left)
+      for _, job in ipairs(Jobs:get_all(ids)) do
+        if job.state == 'dead' and job.reason == 'dependency' then
+          append(found, { job.id, id, is_expired(job, request.kept) })
+        end
+      end
+      if #ids == left then
+        return { found, position - 1, ids[left] }
+      end
+      after, left = '', left - #ids
     end
-    Job.delete(Jobs:get(id), 'dead')
+    return { found, #request.ids, '' }
   end
-  return #request.ids
+
+  function steps.delete_expired(request)
+    Jobs:load(request.ids)
+    for position, id in ipairs(request.ids) do
+      if not is_expired(Jobs:get(id), request.kept) then
+        return position - 1
+      end
+      Job.delete(Jobs:get(id), 'dead')
+    end
+    return #request.ids
+  end
 end

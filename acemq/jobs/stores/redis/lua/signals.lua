@@ -1,33 +1,35 @@
 -- Stores signals as recorded steps. The caller applies the rules of `acemq.jobs.stores.signals` between the two steps.
 
--- Returns the state of the job, its steps with these prefixes, the number of all its signals, and the time.
-function steps.read_waits(request)
-  local job, recorded, found = Jobs:get(request.id), index['steps:' .. request.id], {}
-  for _, prefix in ipairs(request.prefixes) do
-    for _, entry in ipairs(recorded:after(prefix, -1, prefix .. LAST_BYTE)) do
-      append(found, show_step(entry))
+do
+  -- Returns the state of the job, its steps with these prefixes, the number of all its signals, and the time.
+  function steps.read_waits(request)
+    local job, recorded, found = Jobs:get(request.id), index['steps:' .. request.id], {}
+    for _, prefix in ipairs(request.prefixes) do
+      for _, entry in ipairs(recorded:after(prefix, -1, prefix .. LAST_BYTE)) do
+        append(found, show_step(entry))
+      end
     end
+    return { job and job.state or false, found, recorded:count(beginning_with(request.signals)), now }
   end
-  return { job and job.state or false, found, recorded:count(beginning_with(request.signals)), now }
-end
 
--- False: the job has ended since the caller's read, or another write has taken the entry.
-function steps.signal(request)
-  local job = Jobs:get(request.id)
-  if not (is_active(job) and add_step(job, request.entry, request.value)) then
-    return false
+  -- False: the job has ended since the caller's read, or another write has taken the entry.
+  function steps.signal(request)
+    local job = Jobs:get(request.id)
+    if not (is_active(job) and add_step(job, request.entry, request.value)) then
+      return false
+    end
+    add_step(job, request.receipt_entry, request.receipt)
+    if is_suspended(job) then
+      Job.pend(job, min(job.due_at, now), job.waiting)
+      job.eligible_since = now
+    end
+    if request.actor then
+      audit(request, 'signal', job.id, { job.id })
+    end
+    return true
   end
-  add_step(job, request.receipt_entry, request.receipt)
-  if is_suspended(job) then
-    Job.pend(job, min(job.due_at, now), job.waiting)
-    job.eligible_since = now
-  end
-  if request.actor then
-    audit(request, 'signal', job.id, { job.id })
-  end
-  return true
-end
 
-function steps.key_holder(request)
-  return { Job.holder_of_key(request) }
+  function steps.key_holder(request)
+    return { Job.holder_of_key(request) }
+  end
 end
