@@ -13,7 +13,7 @@ from acemq.jobs import Jobs
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.values import WorkerRecord
 from acemq.ops.attention.entries import Entry, Findings
-from acemq.ops.attention.jobs import RECENT, live_workers
+from acemq.ops.attention.jobs import RECENT
 from acemq.ops.attention.overview import Overview, read_overview
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
@@ -103,7 +103,7 @@ class SharedReadings:
         """Return the part of the attention list that is about schedules, without waiting for other sources."""
         store = await opened_store(jobs)
         now = await store.now()
-        return (await self._check_schedules(jobs, await live_workers(store, now), now - RECENT, now)).entries
+        return (await self._check_schedules(jobs, await store.live_workers(), now - RECENT, now)).entries
 
     async def _read(self, sources: Sources) -> Snapshot:
         async def job_queues() -> list[QueueReport]:

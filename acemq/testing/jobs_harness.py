@@ -15,6 +15,7 @@ from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.jobs import runtime_of, workers_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime
@@ -65,8 +66,8 @@ class JobsHarness:
         check_kind("jobs", jobs, Jobs)
         self.clock = MovableClock(at) if clock is None else clock
         check_kind("clock", self.clock, MovableClock)
-        if store is not None and not hasattr(store, "capabilities"):
-            raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
+        if store is not None:
+            check_job_store(store)
         self._jobs = jobs
         self._crashes = Crashes.of(crashes)
         self._patience = check_span("patience", patience)

@@ -6,11 +6,10 @@ from collections import defaultdict
 from contextlib import AsyncExitStack
 from datetime import datetime, timedelta
 from itertools import batched
-from typing import Any, cast
+from typing import Any
 
 from acemq import ThrottledError
 from acemq.jobs import JobContext, Jobs, Place, Rate
-from acemq.jobs.stores import GroupRates
 from acemq.jobs.stores.sql.groups import holds_key
 from benches.clients.acemq_groups import analyze, fill, in_groups
 from benches.clients.acemq_jobs import execute, jobs_of, work_off
@@ -94,7 +93,7 @@ async def _hold_all(jobs: Jobs, task: Task) -> None:
         holds = f"SELECT '{holds_key(task.queue)}', turn, {until}, {until} FROM acemq_jobs"
         await execute(task, f"INSERT INTO acemq_job_starts (rate_key, number, at, expires_at) {holds}")
         return
-    hold = cast("GroupRates", jobs.store).hold_group
+    hold = jobs.store.hold_group
     for numbers in batched(range(task.waiting), 20, strict=False):
         await asyncio.gather(*(hold(task.queue, f"tenant {number}", _HOUR) for number in numbers))
 

@@ -45,13 +45,8 @@ async def test_an_act_gets_one_line_and_one_record(store, lines):
 
 
 async def test_an_act_that_no_store_keeps_is_a_warning(lines):
-    class OwnStore(MemoryJobStore):
-        record_act = None
-
-    async with Jobs(OwnStore()) as jobs:
-        await audit_act(AMY, "replay", "orders.dlq", REPLAYED, jobs=jobs)
     await audit_act(AMY, "replay", "orders.dlq", REPLAYED)
-    assert [level for level, _ in lines()] == ["WARNING", "WARNING"]
+    assert [level for level, _ in lines()] == ["WARNING"]
 
 
 async def test_an_interrupted_caller_still_leaves_its_record(tmp_path):

@@ -11,7 +11,6 @@ from acemq.cli.output import to_json
 from acemq.errors import ConfigurationError
 lazy from acemq.jobs import Jobs
 lazy from acemq.jobs.values import WorkerRecord
-lazy from acemq.ops.attention.jobs import live_workers
 
 commands = typer.Typer()
 
@@ -23,7 +22,7 @@ def list_workers(store: StoreAccess) -> None:
     async def read(jobs: Jobs) -> tuple[list[WorkerRecord], set[str], datetime]:
         workers = await jobs.workers.all()
         now = await jobs.store.now()
-        return workers, {each.id for each in await live_workers(jobs.store, now)}, now
+        return workers, {each.id for each in await jobs.store.live_workers()}, now
 
     def state_of(worker: WorkerRecord) -> str:
         return worker.state if worker.id in live else "lost"

@@ -3,9 +3,10 @@
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import closing
 from functools import partial
-from typing import cast
+from typing import Never, cast
 
 from django.db import transaction
+from msgspec.structs import replace
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.job_database import DjangoJobDatabase
@@ -70,7 +71,7 @@ class _RequestSteps:
 
 
 class RequestStore(SqlOperatorCalls[_RequestSteps]):
-    """It has all calls but those of a worker, and raises Django's errors as a query would."""
+    """It refuses the calls of a worker, and raises Django's errors as a query would."""
 
     def __init__(
         self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, report: Callable[[Death], None]
@@ -78,7 +79,8 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
         self._runner = _RequestSteps(database, report)
         self._alias = database.alias
         self.name = database.vendor
-        self.capabilities = capabilities
+        self.capabilities = replace(capabilities, transactional=False, starts_at_fetch=False)
+        """Its calls are in the view's transaction already, so it takes no other one."""
         self.display_address = f"DATABASES[{database.alias!r}]"
 
     @property
@@ -108,4 +110,8 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
     def __getattr__(self, name: str) -> object:
         if name.startswith("_") or not hasattr(JobStore, name):
             raise AttributeError(name)
-        raise ConfigurationError("a worker cannot run on the connection of a view; start `manage.py acemq_worker`")
+        return _refuse_worker
+
+
+def _refuse_worker(*_arguments: object, **_options: object) -> Never:
+    raise ConfigurationError("a worker cannot run on the connection of a view; start `manage.py acemq_worker`")

@@ -19,6 +19,7 @@ from acemq.jobs.stores import (
     TransactionalJobWriter,
     TransactionalSignals,
 )
+from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import OpenBlock
 from acemq.jobs.stores.registry import job_store_at, needing_sql
@@ -51,14 +52,7 @@ _OF_DATABASES = JobStoreCapabilities(
     shared=True,
     transactional=True,
     push=False,
-    expiry=True,
-    debounce=True,
-    signals=True,
-    workflows=True,
-    repairs=True,
-    groups=True,
     max_result=MAX_RESULT_BYTES,
-    group_rates=True,
 )
 
 
@@ -84,7 +78,12 @@ class DjangoJobStore:
 
     def __init__(self, alias: str, url: str | None, other: JobStore | str | None, tables: Mapping[str, Any]) -> None:
         """`url` replaces the address in the settings of `alias`. `other` is a store outside of Django's databases."""
-        self.alias, self._url, self.other, self._table_options = alias, url, other, tables
+        if not (other is None or isinstance(other, str)):
+            check_job_store(other)
+        self.alias = alias
+        self.other = other
+        self._url = url
+        self._table_options = tables
         self._real: JobStore | None = None
         self._of_test: JobStore | None = None
 

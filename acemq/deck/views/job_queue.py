@@ -12,7 +12,7 @@ from acemq.deck.visit import Visit
 from acemq.jobs import Point
 from acemq.jobs.jobs import opened_store
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
-from acemq.ops.attention.jobs import live_workers, queue_entries
+from acemq.ops.attention.jobs import queue_entries
 from acemq.ops.jobs.jobs import find_queue, report_of
 from acemq.ops.jobs.runs import MINUTE, first_step, read_runs, runs_by_task, trend_of
 
@@ -34,7 +34,7 @@ async def show(visit: Visit, name: str) -> Response:
     retrying = await newest_retrying(visit.jobs, name)
     day = [*earlier, *(replace(each, at=this_hour) for each in hour if each.at >= this_hour)]
     report = await report_of(visit.jobs, queue, trend_of(hour, now), now)
-    workers = await live_workers(store, now)
+    workers = await store.live_workers()
     return visit.page(
         "job_queue.html",
         report=report,
@@ -44,7 +44,7 @@ async def show(visit: Visit, name: str) -> Response:
         day=trend_chart(trend_of(day, now, HOUR, HOURS_SHOWN), now, HOUR, HOURS_SHOWN),
         tasks=visit.window(runs_by_task(day), "tasks_from"),
         workers=visit.window([each for each in workers if name in each.queues]),
-        groups=await visit.jobs.queues.groups(name) if store.capabilities.groups else [],
+        groups=await visit.jobs.queues.groups(name),
         store_now=now,
     )
 

@@ -16,7 +16,6 @@ from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.jobs import JobRecord, TimelineEntry
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.values import DeadReason, JobState, Place
-from acemq.ops.attention.jobs import live_workers
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs import workflows
 from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
@@ -67,17 +66,17 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
         store_now=now,
         details=details,
         job=details and details.job,
-        has_lost_worker=details is not None and await _has_lost_worker(visit, details.job, now),
+        has_lost_worker=details is not None and await _has_lost_worker(visit, details.job),
         trouble=None,
         errors=ShownErrors(),
         **_timeline(visit, details.timeline if details else (), now),
     )
 
 
-async def _has_lost_worker(visit: Visit, job: JobRecord, now: datetime) -> bool:
+async def _has_lost_worker(visit: Visit, job: JobRecord) -> bool:
     if job.state is not JobState.RUNNING:
         return False
-    return job.worker not in {each.id for each in await live_workers(visit.jobs.store, now)}
+    return job.worker not in {each.id for each in await visit.jobs.store.live_workers()}
 
 
 async def _tasks_like(visit: Visit, place: Place, text: str) -> list[str]:

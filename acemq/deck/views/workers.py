@@ -11,7 +11,6 @@ from acemq.deck.readings import Snapshot
 from acemq.deck.visit import Visit
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.values import BreakerState, WorkerRecord
-from acemq.ops.attention.jobs import live_workers
 from acemq.ops.base.sources import SOURCE_LIMIT, read_each
 
 
@@ -29,7 +28,7 @@ async def show_workers(visit: Visit) -> Response:
     async def of_store() -> _StoreWorkers:
         store = await opened_store(visit.jobs)
         now = await store.now()
-        live = {each.id for each in await live_workers(store, now)}
+        live = {each.id for each in await store.live_workers()}
         workers = sorted(await store.workers(), key=lambda each: (each.id not in live, each.id))
         return _StoreWorkers(workers, live, await store.breakers(), now)
 

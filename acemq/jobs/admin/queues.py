@@ -4,16 +4,14 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
-from typing import cast
 
 import msgspec
 
 from acemq._util.checks import check_count
-from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration
-from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, StaleRevisionError, UnknownQueueError
+from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError, UnknownQueueError
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
-from acemq.jobs.stores import GroupControls, JobStore, QueueCreator
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.breaker_aliases import follow_operators
 from acemq.jobs.tasks.records import encode_edit
@@ -68,19 +66,17 @@ class Queues:
         """
         if most is not None:
             check_count("most", most)
-        checked = check_job_name("queue", name), most, actor_of(by)
-        return await self._change(name, partial((await self._with_groups("cap_groups()")).cap_groups, *checked))
+        check_job_name("queue", name)
+        actor = actor_of(by)
+        store = await self._runtime.opened()
+        return await self._change(name, partial(store.cap_groups, name, most, actor))
 
     async def groups(self, name: str, most: int = 10) -> list[GroupView]:
         """Return at most 200 groups of the queue: those with the most unfinished jobs, the largest first."""
-        checked = check_job_name("queue", name), check_count("most", most, most=PAGE_LIMIT)
-        return await (await self._with_groups("groups()")).groups(*checked)
-
-    async def _with_groups(self, call: str) -> GroupControls:
+        check_job_name("queue", name)
+        check_count("most", most, most=PAGE_LIMIT)
         store = await self._runtime.opened()
-        if not store.capabilities.groups:
-            raise CapabilityError(f"the {store.name} job store", "groups", call)
-        return cast("GroupControls", store)
+        return await store.groups(name, most)
 
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
@@ -108,11 +104,11 @@ class Queues:
         try:
             return await change()
         except UnknownQueueError:
-            store = await self._runtime.opened()
             is_declared = any(task.defaults.queue == name for task in self._runtime.tasks.values())
-            if not (is_declared and implements(store, QueueCreator)):
+            if not is_declared:
                 raise
-            await store.create_queue(name)
+        store = await self._runtime.opened()
+        await store.create_queue(name)
         return await change()
 
 

@@ -5,7 +5,7 @@ from itertools import takewhile
 
 from msgspec.structs import replace
 
-from acemq.errors import CapabilityError, ConfigurationError, JobFailedError, WaitTimeoutError
+from acemq.errors import ConfigurationError, JobFailedError, WaitTimeoutError
 from acemq.jobs.admin.timeline import NO_POSITION, JobTimeline, TimelineEntry, noted_name
 from acemq.jobs.formats.notes import Note, Stamp, end_of_wait, name_of_wait, notes_of, plan_repetition
 from acemq.jobs.formats.saga_log import is_saga
@@ -31,8 +31,6 @@ class StepRepeat:
     """The plan to repeat some steps of one dead job. Raises `ConfigurationError` if one has no final failure."""
 
     def __init__(self, job: JobRecord, entries: Entries, steps: Sequence[str], runtime: JobRuntime) -> None:
-        if not runtime.store.capabilities.repairs:
-            raise CapabilityError(f"the {runtime.store.name} job store", "repairs", "repeat_step=")
         if is_saga(job):
             raise ConfigurationError(f"job {job.id} is a saga, which repeats no failed step; requeue it without one")
         # If a step has failed again after its repeat, the same request must work once more.

@@ -75,10 +75,6 @@ def start_within_of(headers: Mapping[str, str]) -> timedelta | None:
     return _span(headers[_START_WITHIN]) if _START_WITHIN in headers else None
 
 
-def has_expiry(headers: Mapping[str, str]) -> bool:
-    return _START_WITHIN in headers or _EXPIRES_AT in headers
-
-
 def expiry_of(headers: Mapping[str, str], first_due: datetime) -> datetime | None:
     """Return the time after which no run of the job begins, by the store's clock."""
     try:

@@ -26,7 +26,7 @@ from acemq.jobs.limits import check_all, check_choice, check_job_name, check_spa
 from acemq.jobs.schedules.planning import cron_of, shared_occurrences
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
-from acemq.jobs.tasks.enqueueing import check_capabilities, check_cost
+from acemq.jobs.tasks.enqueueing import check_cost
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.values.schedules import (
@@ -69,8 +69,7 @@ class DeclaredSchedules:
         job = call.job("", {})
         check_cost(job, self._runtime)
         limit = self._runtime.limits.payload
-        if not is_deferred(self._runtime.own_store):  # That is the SQL store of an App, which has each capability.
-            check_capabilities(job, self._runtime)
+        if not is_deferred(self._runtime.own_store):  # The SQL store of an App has no engine yet.
             limit = min(limit, self._runtime.store.capabilities.max_payload)
         check_new_jobs([job], limit)
         return msgspec.convert(job, ScheduledCall, from_attributes=True)

@@ -7,6 +7,7 @@ nothing and returns `False`. All times come from the store's clock.
 Several `Jobs` may share one store, and the last one that closes also closes the store. `Jobs` calls it from one event
 loop at a time, but may close it and open it in another.
 
+A store has all of `JobStore`, or `Jobs` refuses it. The other protocols are for what stores differ in.
 `acemq.testing.conformance.JobStoreConformance` checks a store.
 """
 
@@ -103,7 +104,7 @@ class JobStore(Protocol):
         With `Dedupe.replace`, a job that has the key until its start gets the payload, the headers and the due times
         of the new one, and a new revision. If it was fetched, it is pending again. The new job takes the key from any
         other job, from one that lacks its `lock`, and from one that another transaction has locked. A repeated job
-        never replaces a later one of its batch.
+        never replaces a later one of its batch. A dedupe key also counts under the `aliases` of the job's task.
         """
         ...
 
@@ -112,6 +113,13 @@ class JobStore(Protocol):
 
         At equal priority the queues take turns. Queues that are paused or at their cap, tasks with an open breaker and
         tasks that the worker does not know are left out, and hide no other job.
+
+        Within a queue and priority, it takes one due job of each group in turn, the earliest due of a group first.
+        The jobs without a group take their turns like one more group, which has no cap.
+
+        It passes held groups, and reports the end of a hold in `next_due`. It may take the first job of any other
+        group, and further ones while their costs leave some of the rate. After it has passed over 100 groups, it may
+        look at some groups only later, and then sets `is_partial`.
         """
         ...
 
@@ -132,6 +140,17 @@ class JobStore(Protocol):
         `False` too for the last jobs of the batch that exceed the rate limit of their task or queue. They stay fetched.
         So may a job with an uncommitted duplicate.
         Safe to repeat: a job that already runs under this token is `True`.
+
+        `Start.cost` counts toward the rate of the task, and toward that of the group within the job's queue. A job
+        starts while any of each rate is left, and counts whole. An excess prolongs the hold by `time_for_excess` of
+        `acemq.jobs.values.costs`. A group without any rate left is held, and no higher rate ends that hold.
+        """
+        ...
+
+    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
+        """Start no job with a `Start.group_limit` of this group for so long. It never shortens a hold.
+
+        Readers show the due jobs of a held group as `held`.
         """
         ...
 
@@ -152,7 +171,7 @@ class JobStore(Protocol):
     # Ends of runs
 
     async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:
-        """Record how runs ended, in one transaction."""
+        """Record how runs ended, in one transaction. Each field of an outcome counts, such as `Snooze.failure`."""
         ...
 
     async def recover(self, most: int) -> Recovered:
@@ -165,9 +184,16 @@ class JobStore(Protocol):
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
         """Claim an idempotency key for the job of a run. `Succeed` completes the claim, and its death releases it.
 
-        A dead job that needs an inspection should keep the key until it is deleted, as its work may be half done.
+        A dead job that needs an inspection must keep the key until it is deleted, as its work may be half done.
         The job should keep the key between its runs: a job that took it over would repeat the recorded steps.
         A run that has lost its job gets `in_progress` with its own id: another run may be under way.
+        """
+        ...
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        """Claim a key as `claim` does, but let claims under the other names of the task count too.
+
+        A job that is refused gives up its own claim, so that no two jobs wait for each other.
         """
         ...
 
@@ -175,23 +201,49 @@ class JobStore(Protocol):
         """Count how runs ended for the circuit breakers."""
         ...
 
-    # Results and steps. They are deleted with their job. A retry and a requeue keep the steps.
+    # Results, steps and signals. They are deleted with their job. A retry and a requeue keep the steps.
 
     async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
         """Return the results that `Succeed` has stored for these jobs, without those whose time is over."""
         ...
 
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
-        """Store the result of a step of a running job. Safe to repeat: the first result for a name stays."""
+        """Store the result of a step of a running job. Safe to repeat: the first result for a name stays.
+
+        If `is_progress(name)`, it also sets the job's `attempt` to 1, and its `interruptions` to 0.
+        """
         ...
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:
         """Return the recorded steps of a job, by name."""
         ...
 
+    async def signal(self, signal: Signal) -> bool:
+        """Store what `accept` of `acemq.jobs.stores.signals` returns, as steps of the signal's job. Safe to repeat.
+
+        A suspended job is then due now, even if its due time was edited, and its age counts from now.
+        `False`: an earlier signal of that name is stored, or a timeout has not seen all of them.
+        """
+        ...
+
     # Reading
 
     async def get(self, job_id: str) -> JobRecord | None: ...
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        """Return the state of a job, at a cost that does not grow with workers and tasks."""
+        ...
+
+    async def key_holder(self, task: str, key: str) -> str | None:
+        """Return the id of the job that has this dedupe key."""
+        ...
+
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        """Return how many dependencies of a waiting job have not succeeded, and how many of those are dead.
+
+        Both are 0 if the job is unknown, or if its wait has ended.
+        """
+        ...
+
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         """Return the runs that did not end in the archive, oldest first: the newest 50."""
         ...
@@ -202,6 +254,10 @@ class JobStore(Protocol):
 
     async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count: ...
     async def queues(self) -> list[QueueView]: ...
+    async def groups(self, queue: str, most: int) -> list[GroupView]:
+        """Return the groups of a queue that have the most unfinished jobs, the largest first."""
+        ...
+
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]: ...
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]: ...
 
@@ -211,6 +267,19 @@ class JobStore(Protocol):
 
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]: ...
     async def workers(self) -> list[WorkerRecord]: ...
+    async def live_workers(self) -> list[WorkerRecord]:
+        """Return the workers whose last heartbeat is younger than its lease."""
+        ...
+
+    # Queues and audit records on their own
+
+    async def create_queue(self, name: str) -> None:
+        """Create a queue as its first worker does, unless it exists. Safe from many processes at once."""
+        ...
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        """Add an audit record for an action outside this store, with the numbers and the sample of `acted`."""
+        ...
 
     # Controls of operators. Each call that takes effect leaves an audit record in the same transaction.
 
@@ -224,6 +293,13 @@ class JobStore(Protocol):
     async def resume(self, queue: str, actor: Actor) -> bool: ...
     async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
         """Limit the jobs of a queue that are fetched or running in the whole cluster. Returns the new revision."""
+        ...
+
+    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
+        """Limit the fetched and running jobs of each group of a queue, with the audit record `cap_groups`.
+
+        `False`: the queue had that cap already.
+        """
         ...
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult: ...
@@ -240,7 +316,10 @@ class JobStore(Protocol):
 
     async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord: ...
     async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
-        """Put dead jobs back, with all their attempts and a new age. They keep id, fencing token and history."""
+        """Put dead jobs back, with all their attempts and a new age. They keep id, fencing token and history.
+
+        The entry of `how.repair` is stored in the same transaction.
+        """
         ...
 
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
@@ -411,14 +490,6 @@ class AddressedJobStore(Protocol):
         ...
 
 
-class JobStateReader(Protocol):
-    """An optional method. Without it, a caller that waits for a job polls with `get`."""
-
-    async def state_of_job(self, job_id: str) -> JobState | None:
-        """Return the state of a job, at a cost that does not grow with workers and tasks."""
-        ...
-
-
 class BatchCanceller(Protocol):
     """An optional method. Without it, the children of a workflow are cancelled one by one."""
 
@@ -430,57 +501,11 @@ class BatchCanceller(Protocol):
         ...
 
 
-class DependencyCounter(Protocol):
-    """An optional method. Without it, the children of a wait count only once its workflow has collected them."""
-
-    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
-        """Return how many dependencies of a waiting job have not succeeded, and how many of those are dead.
-
-        Both are 0 if the job is unknown, or if its wait has ended.
-        """
-        ...
-
-
 class StandbyHeartbeats(Protocol):
     """An optional method. Without it, handlers that use up connections or the event loop can cost a worker its jobs."""
 
     def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
         """Send a heartbeat on a new connection. A thread without an event loop calls it if `heartbeat` is late."""
-        ...
-
-
-class ActRecorder(Protocol):
-    """An optional method. Without it, only the log has operators' actions on messages, outboxes and consumers."""
-
-    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
-        """Add an audit record for an action outside this store, with the numbers and the sample of `acted`."""
-        ...
-
-
-class QueueCreator(Protocol):
-    """An optional method. Without it, a program can set the limits of a queue only after its first job or worker."""
-
-    async def create_queue(self, name: str) -> None:
-        """Create a queue as its first worker does, unless it exists. Safe from many processes at once."""
-        ...
-
-
-class LiveWorkerReader(Protocol):
-    """An optional method. Without it, `acemq overview` takes a worker as live for 60 s after its last heartbeat."""
-
-    async def live_workers(self) -> list[WorkerRecord]:
-        """Return the workers whose last heartbeat is younger than its lease."""
-        ...
-
-
-class AliasClaims(Protocol):
-    """An optional method. Without it, a renamed task forgets its idempotency keys."""
-
-    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
-        """Claim a key as `claim` does, but let claims under the other names of the task count too.
-
-        A job that is refused gives up its own claim, so that no two jobs wait for each other.
-        """
         ...
 
 
@@ -495,34 +520,6 @@ class StartingFetches(Protocol):
         ...
 
 
-class SignalReceiver(Protocol):
-    """The method of stores with the capability `signals`.
-
-    Such a store must also keep the idempotency key of a dead job that needs an inspection, and follow `NewJob.aliases`.
-    A signal must still wake a suspended job whose due time was edited.
-    """
-
-    async def signal(self, signal: Signal) -> bool:
-        """Store a signal as a step of its job, by the rules of `acemq.jobs.stores.signals`. Safe to repeat.
-
-        If the job is suspended and has begun a wait of that name, it is due now, and its age counts from now.
-        `False`: an earlier signal of that name is stored, or a timeout has not seen all of them.
-        """
-        ...
-
-
-class WorkflowStore(Protocol):
-    """The method of stores with the capability `workflows`. Two of their other methods do more, too.
-
-    `signal` writes what `accept` of `acemq.jobs.stores.signals` returns, and wakes a suspended job for any name.
-    If `is_progress(name)`, `record_step` also sets the job's `attempt` to 1, and its `interruptions` to 0.
-    """
-
-    async def key_holder(self, task: str, key: str) -> str | None:
-        """Return the id of the job that has this dedupe key."""
-        ...
-
-
 class UncommittedSignals(Protocol):
     """The method of stores in which a signal is accepted some time before a worker can read it."""
 
@@ -532,43 +529,7 @@ class UncommittedSignals(Protocol):
 
 
 class TransactionalSignals(Protocol):
-    """Methods of stores with the capabilities `signals` and `transactional`."""
+    """Methods of stores with the capability `transactional`. They store a signal in the caller's transaction."""
 
     async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool: ...
     def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool: ...
-
-
-class GroupControls(Protocol):
-    """Methods of stores with the capability `groups`.
-
-    Within a queue and priority, `fetch` takes one due job of each group in turn, the earliest due of a group first.
-    The jobs without a group take their turns like one more group, which has no cap.
-    """
-
-    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
-        """Limit the fetched and running jobs of each group of a queue, with the audit record `cap_groups`.
-
-        `False`: the queue had that cap already.
-        """
-        ...
-
-    async def groups(self, queue: str, most: int) -> list[GroupView]:
-        """Return the groups of a queue that have the most unfinished jobs, the largest first."""
-        ...
-
-
-class GroupRates(Protocol):
-    """The method of stores with the capability `group_rates`. Their `start` and `fetch` do more, too.
-
-    `start` counts `Start.cost` toward the rate of the task, and toward that of the group within the job's queue. A job
-    starts while any of each rate is left, and counts whole. An excess prolongs the hold by `time_for_excess` of
-    `acemq.jobs.values.costs`. A group without any rate left is held, and no higher rate ends that hold.
-
-    `fetch` passes held groups, and reports the end of a hold in `next_due`. It may take the first job of any other
-    group, and further ones while their costs leave some of the rate. After it has passed over 100 groups, it may look
-    at some groups only later, and then sets `is_partial`. Readers show the due jobs of a held group as `held`.
-    """
-
-    async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
-        """Start no job with a `Start.group_limit` of this group for so long. It never shortens a hold."""
-        ...

@@ -190,15 +190,15 @@ def accept(signal: Signal, state: JobState | None, steps: Entries, now: datetime
 
     `state` and `steps` are those of its job. Raises `NotWaitingError` and `JobRefusedError`.
     """
-    if (entry := entry_for(signal, state, steps, now)) is None:
+    if (entry := _entry_for(signal, state, steps, now)) is None:
         return None
     receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id, needs_type=signal.as_text is not None)
     counts = is_first(signal, entry) or _is_queued(signal, steps)
     return AcceptedSignal(entry, _receipt_entry(entry), as_entry(receipt), counts)
 
 
-def entry_for(signal: Signal, state: JobState | None, steps: Entries, now: datetime | None = None) -> str | None:
-    """Return the name under which a signal is to be kept. A store without the capability `workflows` needs no more."""
+def _entry_for(signal: Signal, state: JobState | None, steps: Entries, now: datetime) -> str | None:
+    """Return the name under which a signal is to be kept."""
     name = signal.name
     job_id = signal.job_id
     if state is None:
@@ -257,11 +257,11 @@ def _is_repeat(signal: Signal, steps: Entries) -> bool:
     return any(msgspec.json.decode(each, type=SignalReceipt).id == signal.id for each in receipts)
 
 
-def _has_timed_out(name: str, steps: Entries, now: datetime | None) -> bool:
+def _has_timed_out(name: str, steps: Entries, now: datetime) -> bool:
     """Whether a single wait has timed out, even if no worker has noticed it yet."""
     if earlier := signals_for(name, steps):
         return TIMED_OUT in earlier
-    if now is None or BEGAN + name not in steps:
+    if BEGAN + name not in steps:
         return False
     wait = StoredWait.of(steps[BEGAN + name])
     return wait.is_single and wait.until is not None and now > wait.until

@@ -2,16 +2,14 @@
 
 from collections import Counter
 from datetime import datetime
-from functools import partial
 
 from acemq._util.aio import side_by_side
 from acemq._util.aio.portal import is_in_a_loop
-from acemq._util.inspection import implements
 from acemq.jobs.formats.ids import derived_job_id, digest
-from acemq.jobs.stores import DependencyCounter, JobStateReader, JobStore
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, Entries, signals_for
 from acemq.jobs.tasks.child_records import CHILD_RESULT
-from acemq.jobs.values import JobRecord, JobState, JobView
+from acemq.jobs.values import JobRecord, JobState
 
 MAX_READS_AT_ONCE = 100
 
@@ -37,11 +35,10 @@ class ChildCounter:
 
     async def count(self, store: JobStore) -> tuple[int, int] | None:
         """Return `None` if the wait has not suspended its job yet."""
-        if implements(store, DependencyCounter):
-            unmet, dead = await store.count_dependencies(self._wakes[0])
-            if unmet:
-                self._read = None
-                return self.total - unmet, dead
+        unmet, dead = await store.count_dependencies(self._wakes[0])
+        if unmet:
+            self._read = None
+            return self.total - unmet, dead
         self._read = self._read or await self._read_jobs(store)
         return self._read
 
@@ -50,22 +47,12 @@ class ChildCounter:
         for job_id in self._wakes:
             if (wake := await store.get(job_id)) is not None:
                 left = [each for each in wake.after if each not in self._collected]
-                if wake.view is JobView.WAITING and not implements(store, DependencyCounter):
-                    return self.total - len(left), 0
                 states = Counter(await _states_of(store, left))
                 return self.total - len(left) + states[JobState.SUCCEEDED], states[JobState.DEAD]
         return None
 
 
 async def _states_of(store: JobStore, ids: list[str]) -> list[JobState | None]:
-    read = partial(_state_of, store)
     if not is_in_a_loop():  # A view of Django makes its calls without one.
-        return [await read(job_id) for job_id in ids]
-    return await side_by_side(read, ids, most=MAX_READS_AT_ONCE)
-
-
-async def _state_of(store: JobStore, job_id: str) -> JobState | None:
-    if implements(store, JobStateReader):
-        return await store.state_of_job(job_id)
-    job = await store.get(job_id)
-    return None if job is None else job.state
+        return [await store.state_of_job(job_id) for job_id in ids]
+    return await side_by_side(store.state_of_job, ids, most=MAX_READS_AT_ONCE)

@@ -17,7 +17,6 @@ from acemq._util.aio.portal import is_in_a_loop
 from acemq._util.builders import needs_await
 from acemq._util.checks import checks_option_names
 from acemq._util.guesses import advising
-from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import (
@@ -30,10 +29,10 @@ from acemq.errors import (
     StoreUnavailableError,
     UnknownTaskError,
 )
-from acemq.jobs.formats.headers import check_headers, has_expiry
+from acemq.jobs.formats.headers import check_headers
 from acemq.jobs.formats.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
-from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter, WorkflowStore
+from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
 from acemq.jobs.tasks.deaths import error_line
@@ -43,7 +42,7 @@ from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
-from acemq.jobs.values.costs import COST_HEADER, cost_of, largest_cost, own_group_rate
+from acemq.jobs.values.costs import cost_of, largest_cost, own_group_rate
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 type HeaderSource = Callable[[], Mapping[str, str | None]]
@@ -168,8 +167,8 @@ class JobHandle[R = Any]:
             pause = min(pause * 1.5, longest)
 
     async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
-        is_state_enough = CURRENT_JOB.get() is None and implements(store, JobStateReader)
-        if is_state_enough and await cast("JobStateReader", store).state_of_job(self.id) not in (None, *_ENDED):
+        is_state_enough = CURRENT_JOB.get() is None
+        if is_state_enough and await store.state_of_job(self.id) not in (None, *_ENDED):
             return None
         record = await self._read(store, is_waiting=True)
         return record if record.state in _ENDED else None
@@ -220,10 +219,8 @@ class Enqueuer:
     async def find(self, names: Sequence[str], key: str) -> str | None:
         """Return the id of the job that has a dedupe key, under one of the names of its task."""
         store = await self.runtime.opened()
-        if not store.capabilities.workflows:
-            raise CapabilityError(f"the {store.name} job store", "workflows", "find()")
         for name in names:
-            if (job_id := await cast("WorkflowStore", store).key_holder(name, key)) is not None:
+            if (job_id := await store.key_holder(name, key)) is not None:
                 return job_id
         return None
 
@@ -298,8 +295,8 @@ class Enqueuer:
 
     def _transactional(self, option: str) -> TransactionalJobWriter:
         store = self.runtime.store
-        if store.capabilities.transactional and implements(store, TransactionalJobWriter):
-            return store
+        if store.capabilities.transactional:
+            return cast("TransactionalJobWriter", store)
         advice = "Use enqueue_many()" if option.startswith("enqueue_many") else "Use enqueue()"
         raise CapabilityError(f"the {store.name} job store", "transactions of the caller", option, advice)
 
@@ -316,7 +313,6 @@ class Enqueuer:
         for number, job in enumerate(jobs):
             around = common
             if job.headers is not headers or job.dedupe is not None:
-                check_capabilities(job, self.runtime)
                 check_cost(job, self.runtime)
                 around = _size_of(job.headers)
             # A character has at most four bytes, so that most need no count.
@@ -373,19 +369,6 @@ def _in_order_of(jobs: list[NewJob], ordered: list[NewJob], stored: list[Inserte
         return stored
     by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
     return [by_id[job.id] for job in jobs]
-
-
-def check_capabilities(job: NewJob, runtime: JobRuntime) -> None:
-    """Refuse options that the store would ignore."""
-    store = runtime.store
-    if job.dedupe is not None and job.dedupe.replace and not store.capabilities.debounce:
-        raise CapabilityError(f"the {store.name} job store", "debounce", "replace=True")
-    if has_expiry(job.headers) and not store.capabilities.expiry:
-        raise CapabilityError(f"the {store.name} job store", "expiry", "expires_in= or expires_at=")
-    if job.group is not None and not store.capabilities.groups:
-        raise CapabilityError(f"the {store.name} job store", "groups", "group=")
-    if (job.task in runtime.group_rates or COST_HEADER in job.headers) and not store.capabilities.group_rates:
-        raise CapabilityError(f"the {store.name} job store", "group_rates", "group_rate= or cost=")
 
 
 def check_cost(job: NewJob, runtime: JobRuntime) -> None:

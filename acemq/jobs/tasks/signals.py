@@ -116,15 +116,11 @@ def transactional(store: JobStore, call: str) -> TransactionalSignals:
 def new_signal(
     runtime: JobRuntime, job_id: str, name: str, value: object, id: str | None, by: str | Actor | None = None
 ) -> Signal:
-    """Raises `JobRefusedError`, and `CapabilityError` for a store without signals."""
+    """Check and encode a signal. Raises `JobRefusedError`."""
     job_id = check_id(job_id)
     name = check_wait_name("signal name", name)
-    if not runtime.store.capabilities.signals:
-        raise CapabilityError(f"the {runtime.store.name} job store", "signals", "signal()")
     if id is not None:
         check_text("signal id", id, KEY_LIMIT)
-        if not runtime.store.capabilities.workflows:
-            raise CapabilityError(f"the {runtime.store.name} job store", "workflows", "id=")
     try:
         encoded = write_fields(with_class(value), runtime.codecs, "has a value that", MAX_ENTRY_BYTES, "send")
     except FatalError as error:

@@ -205,20 +205,6 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """The store notifies workers in other processes without polling."""
     starts_at_fetch: bool = False
     """A fetch with a `StartPermit` may start its jobs. The store has `undo_starts`."""
-    expiry: bool = False
-    """A fetched job can be buried as `expired`, and a fetch sets `is_requeued`."""
-    debounce: bool = False
-    """`insert` follows `Dedupe.replace`."""
-    signals: bool = False
-    """The store has `signal`, and follows `suspends`, `unless` and `replaces` of a `Snooze`."""
-    workflows: bool = False
-    """The store has `signals`, and follows `WorkflowStore`."""
-    repairs: bool = False
-    """The store follows `Requeue.repair`, and keeps and clears the failure of a `Snooze`."""
-    groups: bool = False
-    """The groups of a queue take turns in `fetch`. The store has `cap_groups` and `groups`."""
-    group_rates: bool = False
-    """The store has `groups`, and follows `GroupRates`."""
     max_active: int | None = None
     """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
     max_payload: int = 1_000_000

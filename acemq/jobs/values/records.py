@@ -274,7 +274,7 @@ class Requeue(msgspec.Struct, frozen=True, kw_only=True):
     per_second: float | None = None
     """Spreads their due times."""
     repair: JobRepair | None = None
-    """It is given only with a single job, and only to a store with the capability `repairs`."""
+    """It is given only with a single job."""
 
 
 class Acted(msgspec.Struct, frozen=True, kw_only=True):

@@ -9,18 +9,16 @@ from itertools import starmap
 from msgspec.structs import replace
 
 from acemq._util.durations import duration_text
-from acemq._util.inspection import implements
 from acemq.jobs import Jobs, Place
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store
-from acemq.jobs.stores import JobStore, LiveWorkerReader
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.breaker_aliases import follower_of
 from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
 from acemq.jobs.values.lag import LATE_AFTER, lag_of
 from acemq.jobs.values.schedules import ScheduleRecord
-from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
 from acemq.ops.attention.left_jobs import left_findings
@@ -49,7 +47,7 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
     listed = set[tuple[str, str | None]]()
 
     async def schedules() -> Findings:
-        return await check_schedules(jobs, await live_workers(store, now), now - RECENT, now)
+        return await check_schedules(jobs, await store.live_workers(), now - RECENT, now)
 
     async def retries() -> Findings:
         newest = await newest_retrying(jobs)
@@ -58,7 +56,7 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
 
     async def queues() -> Findings:
         found = await store.queues()
-        workers = await live_workers(store, now)
+        workers = await store.live_workers()
         holds = [await _describe_holds(jobs, queue, now) for queue in found if queue.held_groups]
         return Findings(
             tuple(entry for queue in found for entry in queue_entries(queue, workers, now)), holds=tuple(holds)
@@ -90,15 +88,8 @@ async def schedule_entries(jobs: Jobs, record: ScheduleRecord) -> list[Entry]:
     """Return the entries about one schedule, also if it is not among those that the list checks."""
     store = await opened_store(jobs)
     now = await store.now()
-    entries, _ = await check_schedule(jobs, record, await live_workers(store, now), now - RECENT, now)
+    entries, _ = await check_schedule(jobs, record, await store.live_workers(), now - RECENT, now)
     return entries
-
-
-async def live_workers(store: JobStore, now: datetime) -> list[WorkerRecord]:
-    if implements(store, LiveWorkerReader):
-        return await store.live_workers()
-    since = now - WorkerSettings().heartbeat_timeout
-    return [worker for worker in await store.workers() if (worker.heartbeat_at or now) > since]
 
 
 async def _dead_jobs(store: JobStore, now: datetime, listed: set[tuple[str, str | None]]) -> Findings:

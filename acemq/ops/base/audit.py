@@ -4,10 +4,8 @@ import asyncio
 import logging
 
 from acemq._util.aio import run_to_end
-from acemq._util.inspection import implements
 from acemq._util.urls import without_secrets
 from acemq.engine.telemetry import one_line, text_of
-from acemq.jobs.stores import ActRecorder
 from acemq.jobs.values import Acted, Actor
 lazy from acemq.jobs import Jobs
 lazy from acemq.jobs.jobs import opened_store
@@ -43,10 +41,10 @@ async def audit_act(
 async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> bool:
     try:
         async with asyncio.timeout(RECORD_SECONDS):
-            if implements(store := await opened_store(jobs), ActRecorder):
-                await store.record_act(actor, action, target, acted, detail)
-                return True
+            store = await opened_store(jobs)
+            await store.record_act(actor, action, target, acted, detail)
     except Exception as error:
         reason = one_line(without_secrets(text_of(error))) or f"no answer within {RECORD_SECONDS:g} s"
         log.error("%s %s is done, but may be missing in the audit of the job store: %s", action, target, reason)  # noqa: TRY400
-    return False
+        return False
+    return True

@@ -8,10 +8,8 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 
 import pytest
-from msgspec.structs import replace
 
 from acemq import (
-    CapabilityError,
     ConfigurationError,
     JobRefusedError,
     MemoryJobStore,
@@ -348,10 +346,3 @@ async def test_other_mistakes_are_refused_where_they_are_made(jobs, act):
     for text, mistake in mistakes.items():
         with pytest.raises(ConfigurationError, match=text):
             mistake()
-
-
-@pytest.mark.parametrize("options", [{"expires_in": HOUR}, {"dedupe": DEBOUNCE}])
-async def test_a_store_that_would_ignore_an_option_refuses_it(jobs, act, options):
-    jobs.store.capabilities = replace(jobs.store.capabilities, expiry=False, debounce=False)
-    with pytest.raises(CapabilityError):
-        await act.options(**options).enqueue()

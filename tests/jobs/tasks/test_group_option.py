@@ -3,9 +3,8 @@
 from enum import Enum
 
 import pytest
-from msgspec.structs import replace
 
-from acemq import CapabilityError, ConfigurationError, DbJobStore, JobRefusedError
+from acemq import ConfigurationError, DbJobStore, JobRefusedError
 from acemq.jobs import JobContext, Jobs
 from tests.jobs.databases import async_engine
 
@@ -42,16 +41,6 @@ async def test_a_job_from_a_callers_transaction_has_its_group(tmp_path):
             await jobs.task("t")(lambda: None).options(group="acme").enqueue_in(connection)
         assert [(each.name, each.pending) for each in await jobs.queues.groups("default")] == [("acme", 1)]
     await engine.dispose()
-
-
-async def test_a_store_without_groups_refuses_them(sim):
-    sim.link.capabilities = replace(sim.store.capabilities, groups=False)
-    task = sim.jobs.task("t")(lambda: None).options(group="acme")
-    for call in (task.enqueue(), sim.jobs.queues.groups("default"), sim.jobs.queues.cap_groups("default", 1)):
-        with pytest.raises(CapabilityError, match="needs groups"):
-            await call
-    with pytest.raises(CapabilityError, match="needs groups"):
-        sim.jobs.schedule("s", "@daily", task.call())
 
 
 @pytest.mark.parametrize("most", [0, -1, 1.5, True, "2"])

@@ -4,9 +4,8 @@ from collections import defaultdict
 from datetime import timedelta
 
 import pytest
-from msgspec.structs import replace
 
-from acemq import CapabilityError, ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
+from acemq import ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
 from acemq.jobs import Actor, Breaker, Failure, JobContext, Place, Rate, current_job
 from acemq.jobs.values import GROUP_HEADER
 from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
@@ -162,19 +161,6 @@ async def test_the_plan_of_a_call_decides_on_its_largest_cost(sim):
     await task.options(cost=2_880_000, group_rate=Rate(2_000, per=60)).enqueue()
     with pytest.raises(JobRefusedError, match="at most 1,440,"):
         await task.options(cost=1_441, group_rate=Rate(1, per=60)).enqueue()
-
-
-async def test_a_store_without_the_capability_refuses_both_options_and_keeps_its_groups(sim):
-    sim.link.capabilities = replace(sim.store.capabilities, group_rates=False)
-    limited = sim.jobs.task("limited", group_rate=THOUSAND)(nothing)
-    plain = sim.jobs.task("plain", rate=THOUSAND)(nothing)
-    for task in (limited.options(group="a"), plain.options(cost=2)):
-        with pytest.raises(CapabilityError, match="group_rate= or cost="):
-            await task.enqueue()
-        with pytest.raises(CapabilityError, match="group_rate= or cost="):
-            sim.jobs.schedule("nightly", "0 2 * * *", task.call())
-    await plain.options(group="a", cost=1).enqueue()
-    assert (await sim.jobs.read.count(Place.ACTIVE)).value == 1
 
 
 async def test_a_job_that_an_operator_repeats_keeps_its_cost_and_plan(sim):

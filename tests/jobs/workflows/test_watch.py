@@ -73,17 +73,6 @@ async def test_a_wait_has_its_counts_also_until_its_workflow_runs_again(crashes)
         assert counts(await first_of(handle)) == (3, 1, 4)
 
 
-async def test_a_store_that_cannot_count_shows_the_collected_children():
-    async with open_world() as world:
-        world.link.count_dependencies = None
-        handle = await document_task(world.jobs).enqueue()
-        await world.advance(2.5 * HOUR)
-        assert counts(await first_of(handle)) == (0, 0, 4)
-        await world.jobs.signal(handle.id, "look")
-        await world.advance(1)
-        assert counts(await first_of(handle)) == (1, 0, 4)
-
-
 async def test_it_outlasts_an_outage_and_reads_the_records_only_after_a_run(world, jobs):
     handle = await document_task(jobs).enqueue()
     await world.advance(60)

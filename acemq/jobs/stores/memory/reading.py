@@ -39,6 +39,11 @@ class MemoryReading:
         row = self._data.find(job_id)
         return None if row is None else self._record(row, now)
 
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        self._data.now()
+        row = self._data.find(job_id)
+        return None if row is None else row.state
+
     async def count_dependencies(self, job_id: str) -> tuple[int, int]:
         self._data.now()
         row = self._data.find(job_id)

@@ -37,14 +37,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySig
             shared=False,
             transactional=False,
             push=False,
-            expiry=True,
-            debounce=True,
-            signals=True,
-            workflows=True,
-            repairs=True,
-            groups=True,
             max_result=MAX_RESULT_BYTES,
-            group_rates=True,
             max_active=max_active,
         )
 

@@ -97,14 +97,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             transactional=False,
             push=True,
             starts_at_fetch=True,
-            expiry=True,
-            debounce=True,
-            signals=True,
-            workflows=True,
-            repairs=True,
-            groups=True,
             max_result=MAX_RESULT_BYTES,
-            group_rates=True,
             max_active=max_active,
         )
 

@@ -166,14 +166,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             transactional=True,
             push=self._notifications.hears_other_processes,
             starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
-            expiry=True,
-            debounce=True,
-            signals=True,
-            workflows=True,
-            repairs=True,
-            groups=True,
             max_result=MAX_RESULT_BYTES,
-            group_rates=True,
         )
 
     @property

@@ -1,12 +1,11 @@
 """A job whose idempotency key another job has. Its sender may know only this one, and send it the other's signals."""
 
 from datetime import timedelta
-from typing import cast
 
 import msgspec
 
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.stores import JobStore, SignalReceiver
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import name_and_number, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.signals import open_waits, unread_signals
 from acemq.jobs.values import FetchedJob, JobView, Signal, Snooze
@@ -21,12 +20,12 @@ class Duplicate:
         self._store = store
         self._job = job
         self._original = original
-        self._has_signals = store.capabilities.workflows and original not in (None, job.job.id)
+        self._has_original = original not in (None, job.job.id)
         self._seen: dict[str, int] = {}
 
     async def pass_on_signals(self) -> list[str]:
         """Return the entries of the signals that the original has refused. The call is safe to repeat."""
-        if not self._has_signals:
+        if not self._has_original:
             return []
         entries = await self._store.steps(self._job.job.id)
         refused: list[str] = []
@@ -43,7 +42,7 @@ class Duplicate:
                 id=receipt.id,
             )
             try:
-                await cast("SignalReceiver", self._store).signal(signal)
+                await self._store.signal(signal)
             except (NotWaitingError, JobRefusedError) as error:
                 if not (isinstance(error, NotWaitingError) and error.is_repeat):
                     refused.append(entry)
@@ -53,7 +52,7 @@ class Duplicate:
         """Beside a suspended job, the duplicate is suspended too, so that a signal wakes it."""
         job = self._job
         note = f"job {self._original} has its idempotency key; if that is dead, inspect and requeue or purge it"
-        original = await self._store.get(str(self._original)) if self._has_signals else None
+        original = await self._store.get(str(self._original)) if self._has_original else None
         if original is None or original.view is not JobView.SUSPENDED:
             return Snooze(job=job.job, delay=BUSY_DELAY, note=note)
         names = {name for wait in open_waits(await self._store.steps(original.id)) for name in wait.signal_names}

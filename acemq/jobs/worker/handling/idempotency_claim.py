@@ -5,11 +5,9 @@ from functools import partial
 from hashlib import sha256
 from typing import Any
 
-from acemq._util.inspection import implements
 from acemq.core.clock import check_duration
 from acemq.errors import FatalError, StoreError
 from acemq.jobs.limits import KEY_LIMIT
-from acemq.jobs.stores.port import AliasClaims
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.tasks.store_calls import try_again
@@ -76,7 +74,7 @@ class ClaimOfJob:
         store = self._worker.store
         job = self._job
         aliases = [name for name in (self._task.name, *self._task.defaults.aliases) if name != job.task]
-        if aliases and implements(store, AliasClaims):
+        if aliases:
             return await store.claim_with_aliases(job.task, aliases, key, job.job)
         return await store.claim(job.task, key, job.job)
 

@@ -14,12 +14,10 @@ from math import inf
 
 import msgspec
 
-from acemq._util.inspection import implements
 from acemq.core.builds import AWAITS_BUILD, FORGET_SECONDS, HEAD_START, LONGEST_PAUSE, REPORT_SECONDS, pause_after
 from acemq.errors import StoreError, UnreadableResultError
 from acemq.jobs.formats.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.limits import ERROR_LIMIT, cut
-from acemq.jobs.stores.port import ActRecorder
 from acemq.jobs.values import Acted, Actor, Bury, DeadReason, FetchedJob, Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.dependency_results import DependencyResults
@@ -98,10 +96,9 @@ class LeftJobs:
         return latest
 
     async def _audit(self, job: FetchedJob) -> None:
-        if implements(store := self._store, ActRecorder):
-            acted = Acted(affected=1, sample=(job.job.id,))
-            with suppress(StoreError):  # The next report makes up for it.
-                await store.record_act(Actor(by=self._worker.id), "leave", LEFT_JOBS, acted, job.task)
+        acted = Acted(affected=1, sample=(job.job.id,))
+        with suppress(StoreError):  # The next report makes up for it.
+            await self._store.record_act(Actor(by=self._worker.id), "leave", LEFT_JOBS, acted, job.task)
 
     @property
     def head_start(self) -> timedelta:

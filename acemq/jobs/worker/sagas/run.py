@@ -153,8 +153,8 @@ class SagaJobRun:
             await self._journal.flush()
 
     def _next_entry(self, state: SagaStepState, step: str) -> LogEntry:
-        attempt = 1 if self._store.capabilities.workflows else self._run.attempt
-        return LogEntry(len(self._log) + 1, state, step, attempt)
+        """The store counts the attempts anew with each entry."""
+        return LogEntry(len(self._log) + 1, state, step, attempt=1)
 
     async def _record(self, state: SagaStepState, step: str, value: object = None) -> object:
         entry = self._next_entry(state, step)
@@ -168,7 +168,7 @@ class SagaJobRun:
     def _tries(self) -> int:
         """Counted runs since the last entry, with this one. A requeue counts the attempts anew.
 
-        Older versions, and stores without the capability `workflows`, count attempts for the whole life of the job.
+        In the entries of older releases, the attempt counts for the whole life of the job.
         """
         since = self._log[-1].attempt if self._log else 1
         return self._run.attempt - since + 1 if since <= self._run.attempt else self._run.attempt

@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -18,7 +18,7 @@ from acemq.errors import (
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
-from acemq.jobs.stores import JobStore, SignalReceiver
+from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.cancels import CHILDREN_FIRST, is_cancelled_with
 from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
@@ -163,7 +163,7 @@ def _death_of(job: JobRecord) -> tuple[str, str, str]:
 
 async def _send_wake(store: JobStore, job_id: str, signal: str, number: int) -> None:
     with suppress(NotWaitingError, JobRefusedError):  # The job has ended, or looks by itself after its interval.
-        await cast("SignalReceiver", store).signal(Signal(job_id=job_id, name=signal, value=as_entry(number)))
+        await store.signal(Signal(job_id=job_id, name=signal, value=as_entry(number)))
 
 
 def make_wake_task(worker: WorkerContext) -> Task[..., Any]:

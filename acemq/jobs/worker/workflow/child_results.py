@@ -4,8 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 
-from acemq._util.inspection import implements
-from acemq.jobs.stores import JobStateReader, JobStore
+from acemq.jobs.stores import JobStore
 from acemq.jobs.tasks.child_records import CHILD_RESULT
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.values import EncodedResult, JobRecord, JobState
@@ -94,7 +93,8 @@ def _in_growing_parts(ids: Sequence[str]) -> Iterator[Sequence[str]]:
 
 async def _read_if_ended(job_id: str, store: JobStore) -> JobRecord | JobState | None:
     """Return the record of a job that has ended, the state of an unfinished one, or `None` for a deleted one."""
-    if implements(store, JobStateReader) and (state := await store.state_of_job(job_id)) not in _ENDS:
+    state = await store.state_of_job(job_id)
+    if state not in _ENDS:
         return state
     job = await store.get(job_id)
     return job if job is None or job.state in _ENDS else job.state

@@ -173,7 +173,7 @@ class Journal:
 
     def add_stored(self, name: str, entry: EncodedResult) -> None:
         self.entries[name] = entry
-        if is_progress(name) and self._worker.store.capabilities.workflows:
+        if is_progress(name):
             self._run.findings.has_new_attempts = True
 
     async def write_all(self, entries: Entries) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 
 from acemq.core.clock import MovableClock
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.values import (
     Actor,
     Bury,
@@ -79,6 +80,7 @@ class Bench:
     async def begin(self, store: JobStore | None = None) -> JobStore:
         """Open the first handle, and create the tables."""
         self.store = store or await self.suite.make(self.clock)
+        check_job_store(self.store)
         self.stores.append(self.store)
         await self.store.create()
         await self.store.open()

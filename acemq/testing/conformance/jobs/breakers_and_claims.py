@@ -168,8 +168,8 @@ class KeyScenarios(JobStoreHooks):
                 await bench.heartbeat(second)
                 await bench.forward(HEARTBEAT_TIMEOUT / 2 + SECOND)
                 assert (await bench.store.recover(10)).zombie == 1
-                if bench.store.capabilities.signals:  # such a store keeps the key for an inspection: J-260
-                    bench.purged += (await bench.store.purge(Place.DEAD, [first.id], OPERATOR)).affected
+                # The job keeps its key for an inspection: J-260.
+                bench.purged += (await bench.store.purge(Place.DEAD, [first.id], OPERATOR)).affected
             if end in ("retry", "give back", "snooze"):  # the job may keep its key until it ends
                 await bench.store.cancel(first.id, OPERATOR)
             assert (await bench.claim("k", second))[0] == "claimed", end
@@ -187,7 +187,7 @@ class KeyScenarios(JobStoreHooks):
 
     # The next two rules are as new as signals. They need that capability, so that an older store still passes.
 
-    @job_scenario("J-260", "a job that needs an inspection keeps its claim until it ends again or is gone", "signals")
+    @job_scenario("J-260", "a job that needs an inspection keeps its claim until it ends again or is gone")
     async def test_j260_inspection(self, bench: Bench) -> None:
         store = bench.store
         for end in ("requeue", "purge", "retention", "none needed"):
@@ -218,11 +218,9 @@ class KeyScenarios(JobStoreHooks):
             assert (await bench.claim("k", twin))[0] == "claimed", end
             await bench.bury(twin)
 
-    @job_scenario("J-261", "a dedupe key counts under the former names of its task", "signals")
+    @job_scenario("J-261", "a dedupe key counts under the former names of its task")
     async def test_j261_aliases(self, bench: Bench) -> None:
         for dedupe in (Dedupe("a", Until.DONE), Dedupe("b", HOUR), Dedupe("c", Until.STARTED, replace=True)):
-            if dedupe.replace and not bench.store.capabilities.debounce:
-                continue
             (old,) = await bench.add(task="old", dedupe=dedupe, payload="1")
             renamed = bench.job(aliases=("older", "old"), dedupe=dedupe, payload="2")
             assert await bench.insert(renamed) == [Inserted(old, was_new=False)]

@@ -23,7 +23,7 @@ from acemq.testing.conformance.jobs.runner import job_scenario
 
 
 class CallOptionScenarios(JobStoreHooks):
-    @job_scenario("J-230", "a fetched job expires without an attempt, and a fetch shows its requeue", "expiry")
+    @job_scenario("J-230", "a fetched job expires without an attempt, and a fetch shows its requeue")
     async def test_j230_expiry(self, bench: Bench) -> None:
         headers = {"acemq-start-within": "60.0", "tenant": "é"}
         (job,) = await bench.add(headers=headers, dedupe=Dedupe("k", until=Until.STARTED))
@@ -44,7 +44,7 @@ class CallOptionScenarios(JobStoreHooks):
             await bench.fail(fetched.job)
             await bench.forward(MINUTE)
 
-    @job_scenario("J-231", "a waiting job gets the call and the due time of a new one", "debounce")
+    @job_scenario("J-231", "a waiting job gets the call and the due time of a new one")
     async def test_j231_replace(self, bench: Bench) -> None:
         (first,) = await bench.insert(_call(bench, 1, delay=MINUTE, headers={"a": "1"}, tags=("red",)))
         later = _call(bench, 2, delay=HOUR, headers={"b": "2"}, content_type="text/plain", priority=5)
@@ -61,7 +61,7 @@ class CallOptionScenarios(JobStoreHooks):
         (fetched,) = await bench.fetch(10)
         assert (fetched.job.id, fetched.payload, fetched.headers) == (first.id, "3", {})
 
-    @job_scenario("J-232", "a fetched job is replaced, and a started one is left alone", "debounce")
+    @job_scenario("J-232", "a fetched job is replaced, and a started one is left alone")
     async def test_j232_fetched(self, bench: Bench) -> None:
         (first,) = await bench.insert(_call(bench, 1))
         (outdated,) = await bench.fetch()
@@ -75,7 +75,7 @@ class CallOptionScenarios(JobStoreHooks):
         assert await bench.insert(_call(bench, 4, delay=HOUR)) == [Inserted(second.id, was_new=False)]
         assert [(await bench.get(each.id)).payload for each in (first, second)] == ["2", "4"]
 
-    @job_scenario("J-233", "the last call of a batch counts, also when the batch is repeated", "debounce")
+    @job_scenario("J-233", "the last call of a batch counts, also when the batch is repeated")
     async def test_j233_batch(self, bench: Bench) -> None:
         (stored,) = await bench.insert(_call(bench, 0, key="old"))
         jobs = [_call(bench, number, key="new" if number % 2 else "old") for number in range(1, 7)]
@@ -84,7 +84,7 @@ class CallOptionScenarios(JobStoreHooks):
             assert [each.id for each in results] == [jobs[0].id, stored.id] * 3
         assert {each.job.id: each.payload for each in await bench.fetch(10)} == {jobs[0].id: "5", stored.id: "6"}
 
-    @job_scenario("J-234", "a replaced job keeps its place behind a lock", "debounce")
+    @job_scenario("J-234", "a replaced job keeps its place behind a lock")
     async def test_j234_locked(self, bench: Bench) -> None:
         await bench.insert(_call(bench, 1, lock="l"))
         running = await bench.run_one()
@@ -95,7 +95,7 @@ class CallOptionScenarios(JobStoreHooks):
         await bench.succeed(running)
         assert [each.payload for each in await bench.fetch(10)] == ["3"]
 
-    @job_scenario("J-235", "a new job takes the key from one that keeps it beyond its start", "debounce")
+    @job_scenario("J-235", "a new job takes the key from one that keeps it beyond its start")
     async def test_j235_other_kinds(self, bench: Bench) -> None:
         for key, until in (("done", Until.DONE), ("timed", HOUR)):
             await bench.add(dedupe=Dedupe(key, until=until))
@@ -105,13 +105,13 @@ class CallOptionScenarios(JobStoreHooks):
             await bench.succeed(running)
             assert await bench.insert(_call(bench, 2, key=key, delay=HOUR)) == [Inserted(new.id, was_new=False)]
 
-    @job_scenario("J-236", "calls with one key at once leave one job", "debounce")
+    @job_scenario("J-236", "calls with one key at once leave one job")
     async def test_j236_at_once(self, bench: Bench) -> None:
         results = await bench.at_once(bench.many, lambda store, n: bench.insert(_call(bench, n), store=store))
         (job,) = {each.id for (each,) in results}
         assert (await bench.get(job)).revision == bench.many
 
-    @job_scenario("J-237", "a call that meets a fetch and a start is never lost", "debounce")
+    @job_scenario("J-237", "a call that meets a fetch and a start is never lost")
     async def test_j237_race(self, bench: Bench) -> None:
         started: dict[str, str] = {}
 
@@ -134,7 +134,7 @@ class CallOptionScenarios(JobStoreHooks):
             await work(bench.store)
             assert started[inserted[0].id] == str(number)
 
-    @job_scenario("J-238", "replacing in the caller's transaction", "debounce", "transactional")
+    @job_scenario("J-238", "replacing in the caller's transaction", "transactional")
     async def test_j238_transaction(self, bench: Bench) -> None:
         store = bench.store
         engine = self.engine()
@@ -161,7 +161,7 @@ class CallOptionScenarios(JobStoreHooks):
         bench.accepted.add("other")
         assert [each.payload for each in await bench.fetch(10)] == ["4"]
 
-    @job_scenario("J-228", "a call never replaces a job that lacks its lock", "debounce")
+    @job_scenario("J-228", "a call never replaces a job that lacks its lock")
     async def test_j228_other_lock(self, bench: Bench) -> None:
         await bench.add(lock="b")
         running = await bench.run_one()
@@ -177,7 +177,7 @@ class CallOptionScenarios(JobStoreHooks):
         await bench.succeed(running)
         assert [each.payload for each in await bench.fetch(10)] == ["3"]
 
-    @job_scenario("J-229", "a repeated batch with several locks for one key keeps its last call", "debounce")
+    @job_scenario("J-229", "a repeated batch with several locks for one key keeps its last call")
     async def test_j229_locks_in_a_batch(self, bench: Bench) -> None:
         jobs = [_call(bench, number, lock=lock) for number, lock in enumerate("aabba")]
         for repeated in (False, True):

@@ -2,18 +2,15 @@
 
 import asyncio
 from collections import Counter
-from typing import cast
 
 import pytest
 
-from acemq._util.inspection import implements
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.jobs.stores import ActRecorder, JobStore, QueueCreator
+from acemq.jobs.stores import JobStore
 from acemq.jobs.values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
-from acemq.testing.conformance.runner import Undeclared
 
 
 class ControlScenarios(JobStoreHooks):
@@ -113,13 +110,11 @@ class ControlScenarios(JobStoreHooks):
         assert await bench.store.resume("q", OPERATOR)
         assert not await bench.store.resume("q", OPERATOR)
 
-    @job_scenario("J-128", "a queue is created before its first job, if the store has `create_queue`")
+    @job_scenario("J-128", "a queue is created before its first job")
     async def test_j128_create_queue(self, bench: Bench) -> None:
-        if not implements(creator := bench.store, QueueCreator):
-            raise Undeclared("create_queue")
-        await bench.at_once(bench.many, lambda store, _: cast("QueueCreator", store).create_queue("new"))
+        await bench.at_once(bench.many, lambda store, _: store.create_queue("new"))
         assert await bench.store.cap("new", 3, 1, OPERATOR) == 2
-        await creator.create_queue("new")
+        await bench.store.create_queue("new")
         assert [(each.name, each.cap, each.revision) for each in await bench.store.queues()] == [("new", 3, 2)]
 
     @job_scenario("J-067", "controls at once on a queue that was just used first")
@@ -205,8 +200,7 @@ class ControlScenarios(JobStoreHooks):
 
     @job_scenario("J-239", "an action outside the store is audited")
     async def test_j239_record_act(self, bench: Bench) -> None:
-        if not implements(store := bench.store, ActRecorder):
-            raise Undeclared("record_act")
+        store = bench.store
         actor = Actor(by="bob", via="cli", request="r-1")
         sample = tuple(f"m {each}" for each in range(12))
         acted = Acted(affected=40, skipped={"filter": 2, "gone": 1}, sample=sample)

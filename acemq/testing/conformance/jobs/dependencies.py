@@ -4,7 +4,7 @@ import pytest
 
 from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError
-from acemq.jobs.stores import BatchCanceller, DependencyCounter, JobStore
+from acemq.jobs.stores import BatchCanceller, JobStore
 from acemq.jobs.values import (
     DeadReason,
     Dedupe,
@@ -216,8 +216,7 @@ class DependencyScenarios(JobStoreHooks):
 
     @job_scenario("J-222", "the dependencies of a waiting job are counted by their ends, also after a requeue")
     async def test_j222_count_dependencies(self, bench: Bench) -> None:
-        if not implements(store := bench.store, DependencyCounter):
-            raise Undeclared("count_dependencies")
+        store = bench.store
 
         async def counts() -> tuple[int, int]:
             await bench.fetch(tasks=["none"])

@@ -4,9 +4,9 @@ import random
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Any, cast
+from typing import Any
 
-from acemq.jobs.stores import GroupControls, GroupRates, JobStore
+from acemq.jobs.stores import JobStore
 from acemq.jobs.values import GROUP_HEADER, FetchedJob, JobView, Rate, RateLimit, Retention, Start, task_rate_key
 from acemq.jobs.values.costs import cost_of, group_limit_of, rate_headers
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, HOUR, MINUTE, OPERATOR, SECOND, START, Bench
@@ -66,11 +66,11 @@ async def _run_without_pauses(bench: Bench) -> Counter[str]:
 
 
 async def _holds(bench: Bench) -> dict[str, datetime | None]:
-    return {each.name: each.held_until for each in await cast("GroupControls", bench.store).groups("q", 10)}
+    return {each.name: each.held_until for each in await bench.store.groups("q", 10)}
 
 
 class GroupRateScenarios(JobStoreHooks):
-    @job_scenario("J-280", "each group of a queue has its own rate, which its tasks share", "group_rates")
+    @job_scenario("J-280", "each group of a queue has its own rate, which its tasks share")
     async def test_j280_own_rate(self, bench: Bench) -> None:
         for task in "tu":
             await _add(bench, "a", *[100] * 10, task=task)
@@ -87,7 +87,7 @@ class GroupRateScenarios(JobStoreHooks):
         await bench.forward(SECOND)
         assert await _run(bench, limits, tasks="tu") == {"a": 1_000, "b": 1_000}
 
-    @job_scenario("J-281", "a job counts whole, and its excess prolongs the hold", "group_rates")
+    @job_scenario("J-281", "a job counts whole, and its excess prolongs the hold")
     async def test_j281_excess(self, bench: Bench) -> None:
         for queue, limits in (("q", OF_GROUPS), ("r", OF_TASKS)):
             began = bench.clock.now()
@@ -107,7 +107,7 @@ class GroupRateScenarios(JobStoreHooks):
                 assert not await _run(bench, limits, queues=queue)
                 await bench.forward(SECOND)
 
-    @job_scenario("J-282", "a period exceeds a rate by less than one job, for any costs", "group_rates")
+    @job_scenario("J-282", "a period exceeds a rate by less than one job, for any costs")
     async def test_j282_any_costs(self, bench: Bench) -> None:
         chance = random.Random(282)
         for queue, limits in (("q", OF_GROUPS), ("r", OF_TASKS)):
@@ -128,7 +128,7 @@ class GroupRateScenarios(JobStoreHooks):
                     assert (await bench.get(last)).view is not JobView.HELD
                 await bench.forward(chance.choice((0, 0, 7)) * SECOND)
 
-    @job_scenario("J-283", "the rate of a group is exact for many workers at once", "group_rates")
+    @job_scenario("J-283", "the rate of a group is exact for many workers at once")
     async def test_j283_race(self, bench: Bench) -> None:
         for group in "abc":
             await _add(bench, group, *[250] * 16)
@@ -145,13 +145,13 @@ class GroupRateScenarios(JobStoreHooks):
             assert groups == dict.fromkeys("abc", running)
             await bench.forward(MINUTE)
 
-    @job_scenario("J-284", "a hold stops one group, causes no lag, and is shown with its end", "group_rates")
+    @job_scenario("J-284", "a hold stops one group, causes no lag, and is shown with its end")
     async def test_j284_hold(self, bench: Bench) -> None:
         *_, held = await _add(bench, "a", 1, 1)
         early = await bench.fetch(**OF_GROUPS)
         await bench.forward(SECOND)
         await _add(bench, "b", 1)
-        hold = cast("GroupRates", await bench.open()).hold_group
+        hold = (await bench.open()).hold_group
         for seconds in (20, 39, 5):
             await hold("q", "a", seconds * SECOND)
         end = START + 40 * SECOND
@@ -170,7 +170,7 @@ class GroupRateScenarios(JobStoreHooks):
         assert await _holds(bench) == {"a": None, "b": None}
         assert await _run(bench) == {"a": 1}
 
-    @job_scenario("J-285", "a start that one rate refuses counts for no other; a queue counts starts", "group_rates")
+    @job_scenario("J-285", "a start that one rate refuses counts for no other; a queue counts starts")
     async def test_j285_all_limits(self, bench: Bench) -> None:
         limits = OF_GROUPS | {"rates": {"t": RateLimit(OF_TASK.key, Rate(1_500, per=10 * SECOND))}}
         await _add(bench, "a", 500, 500, 500)
@@ -182,7 +182,7 @@ class GroupRateScenarios(JobStoreHooks):
         await bench.forward(10 * SECOND)
         assert await _start(bench.store, jobs[4:], limits) == [True, False]
 
-    @job_scenario("J-286", "a group that has used up a lower rate is held, and an idle one is forgotten", "group_rates")
+    @job_scenario("J-286", "a group that has used up a lower rate is held, and an idle one is forgotten")
     async def test_j286_changed(self, bench: Bench) -> None:
         await _add(bench, "a", 500, 500, 500, rate=Rate(2_000_000_000, per=MINUTE))
         await _add(bench, "a", 500)
@@ -195,7 +195,7 @@ class GroupRateScenarios(JobStoreHooks):
         await _add(bench, "a", 500, 500, 500)
         assert await _run(bench) == {"a": 1_000}
 
-    @job_scenario("J-287", "many held groups hide no other, and groups take turns at a task's rate", "group_rates")
+    @job_scenario("J-287", "many held groups hide no other, and groups take turns at a task's rate")
     async def test_j287_many_held(self, bench: Bench) -> None:
         names = [f"held {number}" for number in range(250)]
         await bench.insert(*(bench.job(headers={GROUP_HEADER: name} | rate_headers(1_000, None)) for name in names * 2))

@@ -1,11 +1,10 @@
 """Fair shares: the groups of a queue take turns, and each can be capped. A round may have any start and order."""
 
 from collections import Counter
-from typing import Any, cast
+from typing import Any
 
 from msgspec.structs import replace
 
-from acemq.jobs.stores import GroupControls
 from acemq.jobs.values import (
     GROUP_HEADER,
     GROUP_LIMIT,
@@ -34,12 +33,8 @@ async def _groups_fetched(bench: Bench, *sizes: int, **options: Any) -> list[str
     return [each.headers.get(GROUP_HEADER, "") for each in jobs]
 
 
-def _controls(bench: Bench) -> GroupControls:
-    return cast("GroupControls", bench.store)
-
-
 class GroupScenarios(JobStoreHooks):
-    @job_scenario("J-250", "groups take turns across tasks, and their names are compared exactly", "groups")
+    @job_scenario("J-250", "groups take turns across tasks, and their names are compared exactly")
     async def test_j250_turns(self, bench: Bench) -> None:
         names = sorted(("a", "A", "a ", "ä", "'%s :x/{\n", "\N{COLLISION SYMBOL}" * GROUP_LIMIT))
         for place, name in enumerate(names):
@@ -50,7 +45,7 @@ class GroupScenarios(JobStoreHooks):
             assert sorted(await _groups_fetched(bench, *sizes)) == names, sizes
         assert sorted(await _groups_fetched(bench, 12)) == sorted(names * 2)
 
-    @job_scenario("J-251", "priorities come first, and a group alone fills a fetch in its order", "groups")
+    @job_scenario("J-251", "priorities come first, and a group alone fills a fetch in its order")
     async def test_j251_alone(self, bench: Bench) -> None:
         low = await _add(bench, "b", priority=-1)
         ids = list[str]()
@@ -61,7 +56,7 @@ class GroupScenarios(JobStoreHooks):
         assert await bench.fetch_ids(17, tasks=("t", "u")) == high + ids[:15]
         assert await bench.fetch_ids(20, tasks=("t", "u")) == ids[15:] + low
 
-    @job_scenario("J-252", "jobs without a group take their turns too", "groups")
+    @job_scenario("J-252", "jobs without a group take their turns too")
     async def test_j252_ungrouped(self, bench: Bench) -> None:
         for queue, names in (("q", ("", "a", "b")), ("r", ("a", "b", ""))):
             for name in names:
@@ -71,7 +66,7 @@ class GroupScenarios(JobStoreHooks):
                 counts = Counter(await _groups_fetched(bench, *sizes, queues=(queue,)))
                 assert all(3 <= counts[name] <= 5 for name in names), counts
 
-    @job_scenario("J-253", "a grouped job gets its turn, whichever way it becomes due", "groups")
+    @job_scenario("J-253", "a grouped job gets its turn, whichever way it becomes due")
     async def test_j253_due_again(self, bench: Bench) -> None:
         store = bench.store
         for name in ("retried", "requeued", "locked", "released", "recovered"):
@@ -100,18 +95,18 @@ class GroupScenarios(JobStoreHooks):
         later = {"dependant", "delayed", "edited", "scheduled", "backlog"}
         assert set(await _groups_fetched(bench, 10, 10)) == {*runs, *later}
 
-    @job_scenario("J-254", "a replaced job belongs to the group of the new call", "groups", "debounce")
+    @job_scenario("J-254", "a replaced job belongs to the group of the new call")
     async def test_j254_debounce(self, bench: Bench) -> None:
         await _add(bench, "backlog", 20)
         for name in ("a", "", "b"):
             await _add(bench, name, dedupe=Dedupe("k", until=Until.STARTED, replace=True))
-        assert [each.name for each in await _controls(bench).groups("q", 10)] == ["backlog", "b"]
+        assert [each.name for each in await bench.store.groups("q", 10)] == ["backlog", "b"]
         assert sorted(await _groups_fetched(bench, 2)) == ["b", "backlog"]
 
-    @job_scenario("J-255", "a cap limits each group, and hides no other job", "groups")
+    @job_scenario("J-255", "a cap limits each group, and hides no other job")
     async def test_j255_cap(self, bench: Bench) -> None:
         store = bench.store
-        cap = _controls(bench).cap_groups
+        cap = bench.store.cap_groups
         await _add(bench, "a", 300)
         await _add(bench, "a", task="u", priority=1)
         assert [await cap("q", 2, OPERATOR) for _ in range(2)] == [True, False]
@@ -132,12 +127,12 @@ class GroupScenarios(JobStoreHooks):
         assert await cap("q", None, OPERATOR)
         assert len(await bench.fetch(10)) == 10
 
-    @job_scenario("J-256", "the cap of a group is exact for fetches at once", "groups")
+    @job_scenario("J-256", "the cap of a group is exact for fetches at once")
     async def test_j256_at_once(self, bench: Bench) -> None:
         for name in "abc":
             for task in "tu":
                 await _add(bench, name, 20, task=task)
-        await _controls(bench).cap_groups("q", 2, OPERATOR)
+        await bench.store.cap_groups("q", 2, OPERATOR)
         for _ in range(3):
             fetched = await bench.at_once(bench.many, lambda store, n: _groups_fetched(bench, 1 + n % 3, store=store))
             fetched.append(await _groups_fetched(bench, 9))
@@ -145,7 +140,7 @@ class GroupScenarios(JobStoreHooks):
             await bench.forward(MINUTE)
             assert (await bench.store.recover(100)).released == 6
 
-    @job_scenario("J-257", "the lag counts all groups, and the largest are listed", "groups")
+    @job_scenario("J-257", "the lag counts all groups, and the largest are listed")
     async def test_j257_reading(self, bench: Bench) -> None:
         await _add(bench, "a", 3, lock="l")
         await bench.run_one()
@@ -157,10 +152,10 @@ class GroupScenarios(JobStoreHooks):
         assert [(each.oldest_due, each.pending) for each in await bench.store.queues()] == [(START, 16)]
         await _add(bench, "c", 9, queue="r")
         largest = [GroupView(name="b", pending=4, running=0), GroupView(name="a", pending=2, running=1)]
-        assert await _controls(bench).groups("q", 2) == largest
-        assert [each.name for each in await _controls(bench).groups("q", 10)] == ["b", "a", "c"]
+        assert await bench.store.groups("q", 2) == largest
+        assert [each.name for each in await bench.store.groups("q", 10)] == ["b", "a", "c"]
 
-    @job_scenario("J-258", "the groups of a task with a rate limit take turns beside a task without one", "groups")
+    @job_scenario("J-258", "the groups of a task with a rate limit take turns beside a task without one")
     async def test_j258_limited_task(self, bench: Bench) -> None:
         rates = {"t": RateLimit(task_rate_key("t"), Rate(1, per=MINUTE))}
         limited = list[str]()
@@ -175,10 +170,10 @@ class GroupScenarios(JobStoreHooks):
             await bench.forward(MINUTE)
         assert sorted(limited) == [*"abcd"]
 
-    @job_scenario("J-259", "a group at its cap does not hide when the next job is due", "groups")
+    @job_scenario("J-259", "a group at its cap does not hide when the next job is due")
     async def test_j259_next_due(self, bench: Bench) -> None:
         await _add(bench, "a", 3)
-        await _controls(bench).cap_groups("q", 1, OPERATOR)
+        await bench.store.cap_groups("q", 1, OPERATOR)
         await bench.run_one()
         await _add(bench, "b", delay=SECOND)
         assert (await bench.request()).next_due == START + SECOND

@@ -19,7 +19,7 @@ def _repair(run: FencedId) -> Requeue:
 
 
 class RepairScenarios(JobStoreHooks):
-    @job_scenario("J-264", "a repair adds its entry together with the requeue, and is audited", "repairs")
+    @job_scenario("J-264", "a repair adds its entry together with the requeue, and is audited")
     async def test_j264_repair(self, bench: Bench) -> None:
         store = bench.store
         await bench.add()
@@ -31,7 +31,7 @@ class RepairScenarios(JobStoreHooks):
         assert [each.detail for each in (await store.audit(None, 10, target=run.id)).rows] == [_DETAIL]
         assert await bench.fetch_ids() == [run.id]
 
-    @job_scenario("J-265", "a repair changes nothing in a job that has run since it was read", "repairs")
+    @job_scenario("J-265", "a repair changes nothing in a job that has run since it was read")
     async def test_j265_stale_repair(self, bench: Bench) -> None:
         store = bench.store
         await bench.add()
@@ -43,7 +43,7 @@ class RepairScenarios(JobStoreHooks):
         assert (acted.affected, acted.skipped) == (0, {"gone": 1})
         assert (await bench.state(first), await store.steps(first.id)) == (JobState.DEAD, {})
 
-    @job_scenario("J-266", "a suspended job keeps the failure of a step until that is cleared", "repairs", "signals")
+    @job_scenario("J-266", "a suspended job keeps the failure of a step until that is cleared")
     async def test_j266_failing_step(self, bench: Bench) -> None:
         store = bench.store
         await bench.add()

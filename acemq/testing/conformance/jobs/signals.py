@@ -6,7 +6,7 @@ from typing import Any, cast
 import pytest
 
 from acemq.errors import JobRefusedError, NotWaitingError
-from acemq.jobs.stores import JobStore, SignalReceiver, TransactionalSignals, WorkflowStore
+from acemq.jobs.stores import JobStore, TransactionalSignals
 from acemq.jobs.stores.signals import (
     BEGAN,
     ENQUEUED,
@@ -44,11 +44,11 @@ def _signal(job: FencedId, value: object = 1, **fields: Any) -> Signal:
 
 
 async def _send(store: JobStore, job: FencedId, value: object = 1, **fields: Any) -> bool:
-    return await cast("SignalReceiver", store).signal(_signal(job, value, **fields))
+    return await store.signal(_signal(job, value, **fields))
 
 
 async def _time_out(store: JobStore, job: FencedId, seen: int = 0) -> bool:
-    return await cast("SignalReceiver", store).signal(Signal(job_id=job.id, name="ok", value=TIMED_OUT, seen=seen))
+    return await store.signal(Signal(job_id=job.id, name="ok", value=TIMED_OUT, seen=seen))
 
 
 async def _begin_wait(bench: Bench, **fields: Any) -> FencedId:
@@ -65,7 +65,7 @@ async def _suspend(store: JobStore, run: FencedId) -> FencedId:
 
 
 class SignalScenarios(JobStoreHooks):
-    @job_scenario("J-240", "a suspended job uses no attempt, does not expire, and is due at its time", "signals")
+    @job_scenario("J-240", "a suspended job uses no attempt, does not expire, and is due at its time")
     async def test_j240_suspended(self, bench: Bench) -> None:
         run = await _suspend(bench.store, await _begin_wait(bench))
         job = await bench.get(run)
@@ -79,7 +79,7 @@ class SignalScenarios(JobStoreHooks):
         records = [(each.outcome, each.counted, each.text) for each in await bench.store.attempts(run.id)]
         assert records == [("snoozed", False, "waits for ok"), ("snoozed", False, "not yet")]
 
-    @job_scenario("J-241", "a signal wakes only its own job, and counts once", "signals")
+    @job_scenario("J-241", "a signal wakes only its own job, and counts once")
     async def test_j241_wakes(self, bench: Bench) -> None:
         store = bench.store
         run = await _suspend(store, await _begin_wait(bench, headers={GROUP_HEADER: "a"}))
@@ -96,7 +96,7 @@ class SignalScenarios(JobStoreHooks):
         assert (await bench.get(run)).eligible_since == START + 2 * DAY
         assert await bench.fetch_ids(10) == [run.id]
 
-    @job_scenario("J-242", "an early signal is kept, and cuts no delay or retry short", "signals")
+    @job_scenario("J-242", "an early signal is kept, and cuts no delay or retry short")
     async def test_j242_early(self, bench: Bench) -> None:
         await bench.fail(retrying := await _begin_wait(bench), 2 * HOUR)
         (delayed,) = await bench.add(delay=HOUR)
@@ -106,7 +106,7 @@ class SignalScenarios(JobStoreHooks):
         await _suspend(bench.store, await bench.run_one())
         assert await bench.fetch_ids(10) == [delayed]
 
-    @job_scenario("J-243", "a signal that meets the suspension is never missed", "signals")
+    @job_scenario("J-243", "a signal that meets the suspension is never missed")
     async def test_j243_race(self, bench: Bench) -> None:
         for number in range(bench.rounds):
             run = await _begin_wait(bench)
@@ -118,7 +118,7 @@ class SignalScenarios(JobStoreHooks):
             assert await bench.at_once(2, act) == [run, True]
             await bench.succeed(await bench.run_one())
 
-    @job_scenario("J-244", "of signals and a timeout at once, exactly one is the first", "signals")
+    @job_scenario("J-244", "of signals and a timeout at once, exactly one is the first")
     async def test_j244_timeout(self, bench: Bench) -> None:
         for number in range(bench.rounds):
             run = await _begin_wait(bench)
@@ -139,7 +139,7 @@ class SignalScenarios(JobStoreHooks):
         assert await _send(bench.store, run)
         assert [await _time_out(bench.store, run, seen) for seen in (0, 1)] == [False, True]
 
-    @job_scenario("J-245", "a signal that no wait can take is refused, and changes nothing", "signals")
+    @job_scenario("J-245", "a signal that no wait can take is refused, and changes nothing")
     async def test_j245_refused(self, bench: Bench) -> None:
         store = bench.store
         (done, dead, late, waiting) = [await _begin_wait(bench) for _ in range(4)]
@@ -155,7 +155,7 @@ class SignalScenarios(JobStoreHooks):
         assert await bench.get(waiting) == before
         assert [await store.steps(each.id) for each in (done, dead, waiting)] == [{BEGAN + "ok": WAIT}] * 3
 
-    @job_scenario("J-246", "a job takes a limited number of signals, and always the awaited one", "signals")
+    @job_scenario("J-246", "a job takes a limited number of signals, and always the awaited one")
     async def test_j246_limit(self, bench: Bench) -> None:
         store = bench.store
         run = await _begin_wait(bench)
@@ -166,7 +166,7 @@ class SignalScenarios(JobStoreHooks):
             await _send(store, run, name="another")
         assert await _send(store, run)
 
-    @job_scenario("J-247", "a cancel ends a wait, and a requeued job waits again", "signals")
+    @job_scenario("J-247", "a cancel ends a wait, and a requeued job waits again")
     async def test_j247_cancel(self, bench: Bench) -> None:
         store = bench.store
         (asleep, running) = [await _begin_wait(bench) for _ in range(2)]
@@ -179,7 +179,7 @@ class SignalScenarios(JobStoreHooks):
         assert await _send(store, await _suspend(store, await bench.run_one()))
         assert await bench.fetch_ids(10) == [asleep.id]
 
-    @job_scenario("J-248", "a signal commits with the caller's transaction", "signals", "transactional")
+    @job_scenario("J-248", "a signal commits with the caller's transaction", "transactional")
     async def test_j248_transaction(self, bench: Bench) -> None:
         store = cast("TransactionalSignals", bench.store)
         engine = self.engine()
@@ -200,7 +200,7 @@ class SignalScenarios(JobStoreHooks):
         finally:
             await engine.dispose()
 
-    @job_scenario("J-249", "signals of any name wake their job, keep their order, and count once by id", "workflows")
+    @job_scenario("J-249", "signals of any name wake their job, keep their order, and count once by id")
     async def test_j249_queue(self, bench: Bench) -> None:
         store = bench.store
         run = await _suspend(store, await _begin_wait(bench))
@@ -216,7 +216,7 @@ class SignalScenarios(JobStoreHooks):
         assert sorted(await bench.at_once(4, send)) == [False, False, True, True]
         assert len(signals_for("c", await store.steps(run.id))) == 2
 
-    @job_scenario("J-262", "a record of progress counts attempts and interruptions anew", "workflows")
+    @job_scenario("J-262", "a record of progress counts attempts and interruptions anew")
     async def test_j262_progress(self, bench: Bench) -> None:
         await bench.add()
         await bench.settle(GiveBack(job=await bench.run_one()))
@@ -228,9 +228,9 @@ class SignalScenarios(JobStoreHooks):
             job = await bench.get(run)
             assert (job.attempt, job.interruptions) == counts
 
-    @job_scenario("J-263", "a job is found by its dedupe key for as long as it has it", "workflows")
+    @job_scenario("J-263", "a job is found by its dedupe key for as long as it has it")
     async def test_j263_key(self, bench: Bench) -> None:
-        store = cast("WorkflowStore", bench.store)
+        store = bench.store
         (job_id,) = await bench.add(dedupe=Dedupe("k", HOUR))
         assert [await store.key_holder(*each) for each in (("t", "k"), ("t", "K"), ("u", "k"))] == [job_id, None, None]
         await bench.forward(2 * HOUR)
