@@ -323,7 +323,7 @@ def test_a_field_may_be_any_object_but_not_of_a_class_that_nothing_reads() -> No
     for payload in (Upload, list[Upload], Fraction):
         with pytest.raises(HandlerTypeError, match="Fraction"):
             Reader[Any](DEFAULT, payload)
-    Reader(DEFAULT.with_codec(Upper()), Upload)  # a codec from outside may read it
+    Reader(Codecs(JsonCodec(), Upper()), Upload)  # a codec from outside may read it
 
 
 # Which codec reads
@@ -431,7 +431,7 @@ class Upper:
 
 
 def test_a_codec_added_to_the_others_reads_its_own_content_type() -> None:
-    codecs = DEFAULT.with_codec(Upper())
+    codecs = Codecs(JsonCodec(), Upper())
     assert Reader(codecs, str).read(b"ABC", "text/upper") == "abc"
     assert Reader(codecs, Order).read(b'{"id":"o-1"}', None) == Order("o-1")
     assert codecs.write(Order("o-1"))[1] == "application/json"
@@ -442,7 +442,7 @@ def test_a_codec_added_to_the_others_reads_its_own_content_type() -> None:
 
 def test_whatever_a_codec_raises_is_a_decode_error() -> None:
     with pytest.raises(DecodeError, match="KeyError"):
-        Reader(DEFAULT.with_codec(Upper()), str).read(b"BROKEN", "text/upper")
+        Reader(Codecs(JsonCodec(), Upper()), str).read(b"BROKEN", "text/upper")
 
 
 @given(

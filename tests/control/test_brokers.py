@@ -52,7 +52,7 @@ async def test_a_halt_is_found_and_skipped_from_another_connection(url, mq, tmp_
     async with Ledger(tmp_path, url, queue=queue, control="all").running() as ledger:
         await ledger.halt(1)
         found = await control.read_processes(mq, wait=timedelta(seconds=20), until=lambda found: found.halts)
-        halt = found.halt_of(queue, PARTITION)
+        (halt,) = [each for each in found.halts if (each.name, each.partition) == (queue, PARTITION)]
         request = (mq, queue, PARTITION, halt.message_id)
         skipping = asyncio.create_task(
             control.skip_message(*request, since=halt.since, by=Actor(by="amy"), wait=timedelta(seconds=20))

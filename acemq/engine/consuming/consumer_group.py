@@ -8,13 +8,12 @@ from acemq._util.aio import Closable, Opening, wait_until_done
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, optional_duration
 from acemq.engine.consuming.consumer import Consumer
-from acemq.engine.consuming.options import check_prefetch
 from acemq.engine.consuming.settling.outcomes import ConsumerCounters
 from acemq.engine.consuming.shutdown import DrainResult
 from acemq.errors import ClosedError
 
-type OpenMember = Callable[[int, int | None], Opening[Consumer]]
-"""Opens the consumer with this number, and with this prefetch if one was set."""
+type OpenMember = Callable[[int], Opening[Consumer]]
+"""Opens the consumer with this number."""
 
 
 class ConsumerGroup(Closable):
@@ -26,7 +25,6 @@ class ConsumerGroup(Closable):
         self._members: list[Consumer] = []
         self._leaving: list[Consumer] = []
         self._closed_counters = ConsumerCounters()
-        self._prefetch: int | None = None
         self._paused = self._closed = False
         self._resizing = asyncio.Lock()
 
@@ -62,25 +60,6 @@ class ConsumerGroup(Closable):
                 raise
             await self._shrink_to(size)
 
-    async def set_prefetch(self, prefetch: int) -> None:
-        """Return when every consumer has this prefetch.
-
-        A broker fixes the prefetch when a consumer starts. So each consumer is replaced by a new one with its name, and
-        drained.
-        """
-        check_prefetch(prefetch)
-        async with self._resizing:
-            self._check_open()
-            before = self._prefetch
-            self._prefetch = prefetch
-            for place, member in enumerate(self._members):
-                try:
-                    self._members[place] = await self._start(place + 1)
-                except BaseException:
-                    self._prefetch = before
-                    raise
-                await self._drain_members([member])
-
     def pause(self) -> None:
         """Pause every consumer, and those that start later."""
         self._paused = True
@@ -101,7 +80,7 @@ class ConsumerGroup(Closable):
         return await drain_all((*self._members, *self._leaving), timeout)
 
     async def _start(self, number: int) -> Consumer:
-        member = await self._member(number, self._prefetch)
+        member = await self._member(number)
         if self._paused:
             # The pause begins in this turn of the event loop, so it precedes the first delivery.
             member.pause()

@@ -107,9 +107,6 @@ class Processes(msgspec.Struct, frozen=True):
                     found[each.name, each.partition] = each
         return [found[key] for key in sorted(found)]
 
-    def halt_of(self, name: str, partition: int) -> HaltStatus | None:
-        return next((each for each in self.halts if (each.name, each.partition) == (name, partition)), None)
-
 
 def _partitions_of(answer: ProcessStatus) -> list[PartitionStatus]:
     consumers = {each.queue: each for each in answer.consumers}

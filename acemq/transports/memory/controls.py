@@ -112,12 +112,6 @@ class MemoryBroker(Broker):
                 self.unlink(link, LostBy.CONNECTION)
                 link.call(partial(link.lost, link, reason))
 
-    def expire_leases(self, queue: str) -> None:
-        """End all leases of this queue now."""
-        with self.lock:
-            for message in tuple(self.queue(queue).held.values()):
-                self.return_held(message, LostBy.LEASE)
-
     def remove(self, queue: str, count: int) -> int:
         """Delete up to `count` unacknowledged messages, those delivered first, as an operator might. Returns their
         number."""

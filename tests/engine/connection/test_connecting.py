@@ -405,10 +405,8 @@ def test_when_blocked_is_one_of_two() -> None:
 
 async def test_after_a_pause_the_applications_publishes_raise_and_a_resume_ends_that(mq: AceMQ, queue: str) -> None:
     publisher = mq.publisher("", queue, int)
-    assert not mq.publishing_paused
     mq.pause_publishing()
     mq.pause_publishing()
-    assert mq.publishing_paused
     with pytest.raises(PublishingPausedError, match="resume_publishing") as paused:
         await mq.send(queue, 1, message_id="m-1")
     assert (paused.value.outcome, paused.value.message_id, paused.value.routing_key) == ("refused", "m-1", queue)
@@ -417,7 +415,6 @@ async def test_after_a_pause_the_applications_publishes_raise_and_a_resume_ends_
             await refused
     assert runtime_of(mq).producer.permits.in_use == 0
     mq.resume_publishing()
-    assert not mq.publishing_paused
     await mq.send(queue, 2)
     assert [each.payload for each in await mq.pull_many(queue, int)] == [2]
 

@@ -15,6 +15,7 @@ from acemq.engine.consuming.settling.ack_batcher import AckBatcher
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import broker as broker
 from tests.engine.leased import mq as mq
+from tests.support.leases import expire_leases
 from tests.support.waiting import until
 
 
@@ -251,7 +252,7 @@ async def test_what_is_lost_under_way_is_counted_as_stale_and_comes_again(mq: Ac
     async with mq.consume("q", int, handled, concurrency=1, prefetch=3) as consumer:
         await mq.send("q", 7)
         await until(lambda: handled == [7])
-        broker.expire_leases("q")
+        expire_leases(broker, "q")
         broker.release("settle")
         await until(lambda: handled == [7, 7])
         await until(lambda: consumer.counters.stale == 1)

@@ -14,6 +14,7 @@ from acemq.ops.messages.dead_letters import peek
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.memory.faults import delay
 from tests.engine.consuming.crashing import crash
+from tests.support.leases import expire_leases
 from tests.support.waiting import until, until_async
 
 AT_ONCE = Backoff(first=timedelta(milliseconds=1), ceiling=timedelta(milliseconds=1))
@@ -127,7 +128,7 @@ async def test_failed_acknowledgements_make_no_dead_letter(name, concurrency):
             for count in range(1, 21):
                 await until(lambda count=count: len(failed) == count)
                 await asyncio.sleep(0.002)
-                broker.expire_leases("q")
+                expire_leases(broker, "q")
             handled.clear()
             await until(lambda: handled or consumer.counters.dead_lettered)
         assert await left_in(mq, "q.dlq") == []

@@ -87,25 +87,6 @@ async def test_a_member_that_cannot_start_closes_those_that_have_and_its_error_i
         await rabbit(queue, 1)
 
 
-async def test_a_new_prefetch_holds_for_every_member_and_its_name_stays(mq: AceMQ, queue: str) -> None:
-    gate = asyncio.Event()
-
-    async def wait(message: Message[int]) -> None:
-        await gate.wait()
-
-    async with mq.consume_group(queue, int, wait, size=2, concurrency=1, prefetch=5) as group:
-        names = [member.name for member in group.consumers]
-        await group.set_prefetch(2)
-        assert [member.name for member in group.consumers] == names
-        await mq.send_many(queue, range(10))
-        await until(lambda: sum(member.in_flight + member.held for member in group.consumers) == 4)
-        assert (await mq.depth(queue)).ready == 6
-        with pytest.raises(ConfigurationError, match="prefetch"):
-            await group.set_prefetch(0)
-        gate.set()
-        await until(lambda: group.counters.acked == 10)
-
-
 async def test_a_paused_group_starts_nothing_new_members_included(mq: AceMQ, queue: str) -> None:
     started: list[int] = []
     async with mq.consume_group(queue, int, lambda m: started.append(m.payload), size=1) as group:
@@ -136,16 +117,13 @@ async def test_a_group_closes_within_one_budget(mq: AceMQ, queue: str) -> None:
         await group.scale(5)
 
 
-@pytest.mark.parametrize("change", ["set_prefetch", "scale"])
-async def test_what_starts_while_its_group_is_drained_is_closed_and_handles_nothing_afterwards(
-    name: str, change: str
-) -> None:
+async def test_what_starts_while_its_group_is_drained_is_closed_and_handles_nothing_afterwards(name: str) -> None:
     broker, handled = MemoryBroker.named(name), list[int]()
     async with acemq.connect(f"memory://{name}") as mq:
         await mq.declare(acemq.Topology().queue("orders"))
         group = await mq.consume_group("orders", int, lambda m: handled.append(m.payload), size=2)
         broker.stall("subscribe")
-        changing = asyncio.ensure_future(group.set_prefetch(50) if change == "set_prefetch" else group.scale(3))
+        changing = asyncio.ensure_future(group.scale(3))
         await until(lambda: len(list(runtime_of(mq).consumers)) == 3)
         assert (await group.close()).finished
         broker.release("subscribe")

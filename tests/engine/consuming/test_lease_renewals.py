@@ -10,6 +10,7 @@ from acemq import Topology
 from acemq.connection import runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay, raises
+from tests.support.leases import expire_leases
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.virtual_time
@@ -95,7 +96,7 @@ async def test_a_message_that_is_settled_during_a_renewal_costs_no_other_its_lea
 
 async def test_a_lost_lease_costs_no_other_message_its_lease(mq, broker):
     lost, kept = await pulled_from(mq, "other"), await pulled_from(mq, "q")
-    broker.expire_leases("other")
+    expire_leases(broker, "other")
     assert await are_kept(kept)
     assert not await lost.accept()
 

@@ -13,6 +13,7 @@ from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import LEASE
 from tests.engine.leased import broker as broker
 from tests.engine.leased import mq as mq
+from tests.support.leases import expire_leases
 from tests.support.waiting import until
 
 
@@ -52,7 +53,7 @@ async def test_a_lost_lease_cancels_its_handler_and_settles_nothing(
     async with mq.consume("q", int, slow, concurrency=1, prefetch=1) as consumer:
         await mq.send("q", 7)
         await until(lambda: consumer.in_flight == 1)
-        broker.expire_leases("q")
+        expire_leases(broker, "q")
         await until(lambda: done == [(7, 1)])
         assert cancelled == [7]
         await mq.send("q", 8)  # the worker that was cut off goes on
@@ -92,7 +93,7 @@ async def test_a_lease_that_is_lost_as_its_handler_ends_brings_no_second_run(
         await mq.send("q", 7)
         await done.wait()
         subscriber_of(consumer).lost([runs[0].delivery], LostBy.LEASE)  # before its worker has heard of the end
-        broker.expire_leases("q")
+        expire_leases(broker, "q")
         await until(lambda: consumer.counters.duplicates == 1)
     assert len(runs) == 1
 
@@ -124,7 +125,7 @@ async def test_a_replay_that_loses_a_lease_fails_and_reads_no_message_twice(mq, 
     await mq.send_many("q.dlq", range(20))
     run = asyncio.ensure_future(mq.replay("q.dlq").where(lambda message: message.body != b"0").at_rate(0.05).run())
     await clock.rest()
-    broker.expire_leases("q.dlq")
+    expire_leases(broker, "q.dlq")
     await clock.advance(LEASE)
     assert run.done()
     with pytest.raises(ReplayError, match="a lease could not be renewed") as failed:

@@ -39,6 +39,7 @@ from acemq.transports.memory import MemoryBroker, raises
 from tests.engine.telemetry.recorded import named, points
 from tests.engine.telemetry.recorded import reader as reader
 from tests.engine.telemetry.recorded import spans as spans
+from tests.support.leases import expire_leases
 from tests.support.tiers import full_after
 from tests.support.waiting import until
 
@@ -587,7 +588,7 @@ async def test_leases_are_counted_as_they_are_renewed_and_lost(reader: InMemoryM
             assert [tags for tags, _ in renewed] == [{"outcome": "renewed", "transport": "memory"}]
             assert renewed[0][1] % 3 == 0
             assert "acemq.lease.lost.total" not in points(reader)
-            broker.expire_leases("q")
+            expire_leases(broker, "q")
             gate.set()
             await until(lambda: consumer.counters.acked == 3)
     assert points(reader)["acemq.lease.lost.total"] == [({"queue": "q", "of": "delivery", "transport": "memory"}, 3)]

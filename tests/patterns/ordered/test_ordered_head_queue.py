@@ -16,6 +16,7 @@ from acemq.transports.memory.faults import delay
 from acemq.transports.memory.subscription import Subscription
 from tests.engine.consuming.crashing import crash
 from tests.patterns.bank import bank as bank
+from tests.support.leases import expire_leases
 
 pytestmark = pytest.mark.virtual_time
 
@@ -68,7 +69,7 @@ async def test_an_interrupted_move_loses_nothing_and_keeps_the_order(bank, ledge
         await ledger.consume(bank.apply, prefetch=5)
         await (consumer.close() if event == "stop" else crash(mq))
     else:
-        bank.broker.expire_leases(event)
+        expire_leases(bank.broker, event)
     await sleep(10)
     repeated = ["a1"] if (event, moment) == ("cut", 2) else []  # its handler has ended without a connection
     assert (bank.done, bank.left()) == (sorted(OLD + NEW + repeated), {})
@@ -159,7 +160,7 @@ async def test_the_head_queue_is_read_again_although_the_partition_is_empty(bank
     if event == "takeover":
         await (await bank.ledger_with([])).consume(bank.apply)
     if event == "lease":
-        bank.broker.expire_leases(HEAD)
+        expire_leases(bank.broker, HEAD)
     elif event != "hold":
         bank.broker.disconnect("cut", client="first")
     await sleep(1)
@@ -261,7 +262,7 @@ async def test_messages_that_the_head_queue_has_taken_back_run_only_when_they_co
     await ledger.consume(bank.apply, prefetch=3)
     await sleep(0.5)
     bank.broker.stall("deliver")
-    bank.broker.expire_leases(HEAD)
+    expire_leases(bank.broker, HEAD)
     await sleep(3)
     bank.broker.release("deliver")
     await sleep(5)
@@ -306,7 +307,7 @@ async def test_the_search_for_a_gap_does_not_wait_for_messages_behind_a_halted_k
     await ledger.consume(bank.apply, concurrency=1, prefetch=1, retry=RetryPolicy.fixed(2, 5))
     await sleep(3)
     assert bank.started == [*OLD, "a3", "b0"]
-    bank.broker.expire_leases(HEAD)
+    expire_leases(bank.broker, HEAD)
     await sleep(10)
     assert (bank.done, bank.left()) == ([*OLD, "a3"], {"b0": "ledger.0", "b1": "ledger.0"})
 

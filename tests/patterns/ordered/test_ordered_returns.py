@@ -25,6 +25,7 @@ from acemq.transports.memory import raises
 from acemq.transports.memory.faults import delay
 from tests.patterns.bank import bank as bank
 from tests.patterns.bank import on, raise_counts
+from tests.support.leases import expire_leases
 
 pytestmark = pytest.mark.virtual_time
 
@@ -182,7 +183,7 @@ async def test_a_returned_message_does_not_end_the_halt_of_a_key_behind_it(bank)
     bank.seconds["a0"], bank.outcomes["b0"] = 3, [FatalError("closed")]
     await ledger.consume(bank.apply, concurrency=2)
     await sleep(2)
-    bank.broker.expire_leases("ledger.0")
+    expire_leases(bank.broker, "ledger.0")
     await sleep(10)
     assert (bank.done, ledger.halted_partitions[0].key) == (["a0"], "b")
 
@@ -192,7 +193,7 @@ async def test_messages_that_are_lost_while_they_wait_for_a_handler_run_once_and
     bank.outcomes["a0"], bank.seconds["b0"] = [OSError("away")], 3
     await ledger.consume(bank.apply, concurrency=1)
     await sleep(3)
-    bank.broker.expire_leases("ledger.0")
+    expire_leases(bank.broker, "ledger.0")
     await sleep(5.5)
     assert len(bank.done) == 3
     await sleep(1)

@@ -12,6 +12,7 @@ from acemq.transports.memory import raises
 from tests.engine.consuming.crashing import crash
 from tests.patterns.bank import bank as bank
 from tests.patterns.bank import on
+from tests.support.leases import expire_leases
 
 pytestmark = pytest.mark.virtual_time
 
@@ -77,7 +78,7 @@ async def test_a_kill_does_not_make_earlier_lost_connections_count(bank):
     for _ in range(17):
         await sleep(40)
         bank.broker.disconnect("cut")
-        bank.broker.expire_leases("ledger.0")
+        expire_leases(bank.broker, "ledger.0")
     await sleep(40)
     await crash(mq)
     await sleep(31)
@@ -140,7 +141,7 @@ async def test_leases_that_end_between_the_failures_of_a_slow_handler_do_not_cou
     for _ in range(12):
         await sleep(45)
         for queue in {each.queue for each in bank.broker.snapshot() if each.body}:
-            bank.broker.expire_leases(queue)
+            expire_leases(bank.broker, queue)
     await sleep(45)
     await crash(mq)
     await sleep(31)
@@ -162,7 +163,7 @@ async def test_a_handler_that_always_outlasts_its_lease_halts(bank):
     for _ in range(20):
         await sleep(3)
         for queue in {each.queue for each in bank.broker.snapshot() if each.body}:
-            bank.broker.expire_leases(queue)
+            expire_leases(bank.broker, queue)
     await sleep(3)
     assert "as after crashes" in ledger.halted_partitions[0].error
 
@@ -187,7 +188,7 @@ async def test_a_mark_of_0_8_explains_all_earlier_deliveries(bank):
 
 
 @on("RABBITMQ_4", "AWS")
-async def test_restarts_leave_one_mark_which_0_8_takes_for_its_own(bank):
+async def test_restarts_leave_one_mark(bank):
     await bank.ledger_with(ENTRIES)
     for _ in range(8):
         await run(bank, fail, "stop")

@@ -216,16 +216,6 @@ def test_what_cannot_be_ordered_is_refused(broker: MemoryBroker) -> None:
         broker.stall(unknown)
 
 
-async def test_lapse_ends_all_leases_of_a_queue_now(client: Client, broker: MemoryBroker) -> None:
-    await client.send(b"1", b"2")
-    sink, subscription = await client.consume()
-    subscription.pause()
-    broker.expire_leases("orders")
-    await client.turn()
-    assert sink.losses == [([b"1", b"2"], LostBy.LEASE)]
-    assert await client.depth() == (2, 0, 0)
-
-
 async def test_what_was_taken_away_while_held_is_lost_and_its_settlement_stale(
     client: Client, broker: MemoryBroker
 ) -> None:
