@@ -44,12 +44,10 @@ class UnsampledSpans:
         self._ids: Any = getattr(tracer, "id_generator", None) if follows_parent else None
         self._tracer = tracer
         self._ratio = None if self._ids is None else _ratio_sampler(tracer)
-        self._is_enabled = getattr(tracer, "_is_enabled", lambda: True)  # old SDKs cannot disable a tracer
-        self._root_flags = "02" if hasattr(self._ids, "is_trace_id_random") else "00"
 
     def begin_trace(self, headers: dict[str, HeaderValue]) -> tuple[Span | None, Tracer]:
         """Return the span of a new trace that is dropped, and name it in `headers`. `None`: the tracer starts one."""
-        if self._ratio is None or not self._is_enabled():
+        if self._ratio is None or not self._tracer._is_enabled():
             return None, self._tracer
         trace_id = self._ids.generate_trace_id()
         span_id = self._ids.generate_span_id()
@@ -59,7 +57,7 @@ class UnsampledSpans:
             tracer.id_generator = ids
             ids.generate_trace_id = lambda: trace_id  # A new id would be sampled again.
             return None, tracer
-        text = headers["traceparent"] = f"00-{trace_id.to_bytes(16).hex()}-{span_id:016x}-{self._root_flags}"
+        text = headers["traceparent"] = f"00-{trace_id.to_bytes(16).hex()}-{span_id:016x}-{_RANDOM_TRACE_ID:02x}"
         return _UnreadSpan(text, span_id), self._tracer
 
     def child_of(self, parent: SpanContext) -> Span | None:
@@ -80,6 +78,8 @@ class UnsampledSpans:
 
 def _ratio_sampler(tracer: Any) -> Any:
     """Return the sampler of new traces, if it looks only at their id and drops most of them."""
+    if not hasattr(tracer, "_is_enabled"):
+        return None  # A later SDK may drop this private name, and publishing must not fail then.
     root: Any = getattr(tracer.sampler, "_root", None)
     parts = [f"{type(each).__module__}.{type(each).__name__}" for each in (tracer, root, tracer.id_generator)]
     is_plain = parts == [f"opentelemetry.sdk.trace.{name}" for name in _PLAIN_PARTS]

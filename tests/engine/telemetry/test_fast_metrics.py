@@ -248,7 +248,6 @@ def test_a_child_counts_although_a_thread_handed_values_over_at_the_fork():
     assert done.stdout == "3\n"
 
 
-@pytest.mark.skipif(not hasattr(MeterProvider, "add_metric_reader"), reason="this SDK cannot add a reader")
 def test_a_reader_that_is_added_later_gets_the_histograms(provide):
     provider = provide()
     _, histogram = of_acemq(provider)
@@ -352,7 +351,6 @@ async def test_a_disabled_sdk_is_no_reason_for_a_warning(provide, monkeypatch, c
     assert (points(reader), caplog.text) == ({}, "")
 
 
-@pytest.mark.skipif(not hasattr(MeterProvider, "_set_meter_configurator"), reason="this SDK cannot disable a meter")
 async def test_a_disabled_meter_has_no_histograms(provide):
     provide(reader := InMemoryMetricReader(), _meter_configurator=lambda _: SimpleNamespace(is_enabled=False))
 

@@ -61,7 +61,7 @@ def test_headers_are_read_and_written_as_by_the_api(parent, state):
     tracer = TracerProvider(id_generator=SameSpanId(), shutdown_on_exit=False).get_tracer("test")
     short = UnsampledSpans(tracer).continuing(headers)
     assert (short is not None) == (state is None and parent in (f"00-{TRACE}-{SPAN}-00", f"00-{TRACE}-{SPAN}-02"))
-    if short is not None and (parent.endswith("00") or hasattr(trace.TraceFlags, "RANDOM_TRACE_ID")):
+    if short is not None:
         assert repr(short) == repr(tracer.start_span("of the SDK", expected))
 
 
@@ -196,7 +196,6 @@ async def test_new_traces_are_sampled_as_by_the_sdk(monkeypatch, root, ids, coun
     assert await begin_traces(monkeypatch, provider) == ([headers_of(span)["traceparent"] for span in spans], by_sdk)
 
 
-@pytest.mark.skipif(not hasattr(Tracer, "_is_enabled"), reason="this SDK cannot disable a tracer")
 async def test_a_disabled_tracer_begins_no_trace(monkeypatch):
     monkeypatch.setattr(Tracer, "_is_enabled", lambda _: False)
 
