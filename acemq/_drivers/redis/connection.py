@@ -9,6 +9,7 @@ from importlib import import_module
 from typing import Any, NoReturn
 
 from redis import exceptions
+from redis.asyncio.connection import DefaultParser
 
 from acemq._drivers.sockets import discard_unsent
 from acemq.core.reasons import no_answer
@@ -18,7 +19,7 @@ from acemq.core.transport import NotConnected
 
 from .address import RedisNode
 from .driver import RedisPyConnection
-from .errors import ReplyLost, ends_connection, parse_error, translate
+from .errors import ReplyLost, ends_connection, translate
 from .scripts import LuaScript
 
 type Argument = bytes | str | int | float
@@ -53,7 +54,7 @@ class RedisConnection:
         self._driver = driver
         hiredis = import_module("hiredis")
         self._parser = hiredis.Reader(
-            protocolError=exceptions.InvalidResponse, replyError=parse_error, notEnoughData=_INCOMPLETE
+            protocolError=exceptions.InvalidResponse, replyError=DefaultParser.parse_error, notEnoughData=_INCOMPLETE
         )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
@@ -82,8 +83,7 @@ class RedisConnection:
             text = f"{no_answer(CONNECT_SECONDS)}{'. Does it have TLS on this port?' if context else ''}"
             raise translate(exceptions.TimeoutError(text), str(node)) from None
         except exceptions.RedisError as error:
-            # The error of TLS is the context. Old versions of redis-py neither name it as the cause nor keep its text.
-            raise handshake_error(str(node), error.__context__ or error) or translate(error, str(node)) from None
+            raise handshake_error(str(node), error) or translate(error, str(node)) from None
         return cls(node, driver)
 
     def set_name(self, name: str) -> None:

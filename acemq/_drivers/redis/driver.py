@@ -7,7 +7,6 @@ from typing import Any
 
 import redis
 from redis.asyncio import Connection
-from redis.asyncio.connection import DefaultParser
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
@@ -17,9 +16,6 @@ from acemq.core.security import Credentials
 from acemq.errors import ConfigurationError
 
 from .address import RedisNode
-from .errors import parse_error
-
-_Parser = type("_Parser", (DefaultParser,), {"parse_error": staticmethod(parse_error)})
 
 
 def check_private_names() -> None:
@@ -44,15 +40,13 @@ class RedisPyConnection(Connection):
             host=node.host,
             port=node.port,
             protocol=2,
-            parser_class=_Parser,
             retry=Retry(NoBackoff(), 0),
             socket_timeout=None,
             socket_connect_timeout=None,
             socket_keepalive=True,
             socket_keepalive_options=KEEPALIVE,
+            driver_info=None,  # no CLIENT SETINFO
         )
-        # No CLIENT SETINFO. As arguments, these would cause a warning.
-        self.lib_name = self.lib_version = self.driver_info = None
         self._context = context
 
     async def log_in(self, credentials: Credentials | None, database: int) -> None:

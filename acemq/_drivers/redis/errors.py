@@ -1,10 +1,8 @@
 """Translates the errors of redis-py. The class of the result says whether the command may have run."""
 
 import re
-from typing import Any, cast
 
 from redis import exceptions
-from redis.asyncio.connection import DefaultParser
 
 from acemq.core.transport import AccessDenied, Blocked, NotConnected, SchemaMissing, TransportError
 from acemq.errors import AcemqError, ConfigurationError
@@ -30,7 +28,6 @@ _BLOCKED = {
     "MISCONF": "cannot write to its disk (MISCONF); see its log",
     "NOREPLICAS": "has fewer replicas than its min-replicas-to-write (NOREPLICAS)",
 }
-_CODE = re.compile(r"[A-Z][A-Z0-9_]*(?= |$)")
 _CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
 """The code of an error that a script raises. Redis 6.2 also puts that of a failed command there."""
 _DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
@@ -39,24 +36,15 @@ _ENDED_AT_LOGIN = re.compile("Error while reading from|Connection closed by serv
 _UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 
 
-def parse_error(reply: str) -> exceptions.RedisError:
-    """Return the exception of redis-py for an error reply, with the reply's code. Most versions drop the code."""
-    parser: Any = DefaultParser
-    error = parser.parse_error(reply)
-    code = _CODE.match(reply)
-    error.reply_code = code[0] if code else ""
-    return cast("exceptions.RedisError", error)
-
-
 def error_code(error: exceptions.RedisError) -> str:
     """Return the first word of the server's reply, such as `OOM`. Empty if the error is not a reply."""
     inner = _CODE_IN_SCRIPT.search(str(error))
-    return inner[1] if inner else getattr(error, "reply_code", "")
+    return inner[1] if inner else error.status_code or ""
 
 
 def ends_connection(error: exceptions.RedisError) -> bool:
     """Whether the error is no reply to a command. A server that turns a client away says why, and then closes."""
-    is_reply = hasattr(error, "reply_code")
+    is_reply = isinstance(error, exceptions.ResponseError) or error.status_code is not None
     return not is_reply or bool(_TURNED_AWAY.match(str(error)))
 
 
