@@ -62,10 +62,9 @@ class FormFields:
         return FormFields([*others, *(("id", packed(each)) for each in ticked.elements())])
 
     def where(self) -> tuple[str, ...]:
-        """Return the filters in the fields `where`. Older links have the fields `how` and `error-type` instead."""
-        named = (f"{name}={self.given[name]}" for name in ("how", "error-type") if name in self.given)
+        """Return the filters in the fields `where`."""
         typed = (value.strip() for name, value in self.pairs if name == "where")
-        return tuple(dict.fromkeys(filter(None, (*named, *typed))))
+        return tuple(dict.fromkeys(filter(None, typed)))
 
     def number(self, name: str, least: int = 0, most: int = 1_000_000) -> int | None:
         if (text := self.text(name)) is None:

@@ -67,7 +67,7 @@ async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monke
     assert "This covers every fault among the messages that a preview reads" in queue.text
     preview = (await amy.press(queue, "Purge them")).text
     assert ("regardless of their fault" in preview, "Those behind them stay" in preview) == (True, True)
-    unseen = await amy.open("dead", source="orders.dlq", **{"error-type": f"{__name__}.CarrierDown"})
+    unseen = await amy.open("dead", source="orders.dlq", where=f"error-type={__name__}.CarrierDown")
     assert "None among the first 200, 20 not read" in unseen.text
 
 
