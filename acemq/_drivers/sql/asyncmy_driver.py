@@ -94,9 +94,9 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
     }
     mode = arguments.pop("ssl_mode", "")
     given = arguments.get("ssl")
-    if given is True:  # with `True`, old versions connect without TLS
+    if given is True:  # the driver would load the system's authorities for each connection
         arguments["ssl"] = _context_without_files("verify_identity")
-    elif isinstance(given, dict):  # without an authority, old versions check no certificate
+    elif isinstance(given, dict):  # the driver does not know `ssl_mode`
         arguments["ssl"] = _context_of(arguments["ssl"], mode)
     elif not given and mode not in ("", "disabled"):
         arguments["ssl"] = _context_without_files(mode)
