@@ -60,10 +60,6 @@ class OutboxOperatorCalls:
             await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
         )
 
-    async def oldest_age(self) -> timedelta | None:
-        """Return the age of the oldest pending record that is not retired."""
-        return (await self.status()).oldest
-
     async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
         """Return records that failed `max_attempts` times, oldest first. Relays leave them alone until they are
         released."""
