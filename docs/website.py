@@ -32,7 +32,7 @@ INTERNAL = {
     "halted orphaned_handlers running_tasks is_prefetch_exhausted start within workers_ended exclude_current_task "
     "wait_for_others waits hold_handlers_until held_reading registry_problem",
     "DbIdempotencyStore": "read_claims check_same upgrade_on original_methods claim_message claim_request "
-    "claim_request_sync claim_new_on refuse refuse_on count_claims purge_routinely is_too_old "
+    "claim_request_sync claim_new_on refuse refuse_on purges_due_after purge_routinely is_too_old "
     "sees_purges_in_transaction "
     "is_too_old_on",
     "DbOffsetStore": "upgrade_on",

@@ -10,7 +10,7 @@ from acemq.engine.consuming import atomic_handler
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.mq import AceMQ
 from acemq.patterns.once.handler import Once
-from acemq.patterns.once.notices import NoticeStore
+from acemq.stores.outbox import OutboxTable
 
 log = logging.getLogger("acemq")
 
@@ -55,7 +55,7 @@ def _check_sender(program: Program, sender: NoticeSender) -> None:
             f"{sender.name!r} has failures_to=, but handles no queue; for the step of a job, give its task on_death="
         )
     outbox = sender.find_outbox()
-    if outbox is None or not implements(outbox.store, NoticeStore):
+    if outbox is None or not implements(outbox.store, OutboxTable):
         raise ConfigurationError(
             f"{sender.name!r} has failures_to=, which needs an outbox in the database of once(); add app.outbox()"
         )

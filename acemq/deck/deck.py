@@ -32,6 +32,7 @@ from acemq.jobs import Jobs
 from acemq.mq import AceMQ
 from acemq.ops.base.sources import Sources
 from acemq.stores import OutboxKeeper
+from acemq.stores.outbox import check_outbox_store
 
 
 class Deck:
@@ -128,8 +129,12 @@ def sources_of(source: object, topology: object, jobs: object, outbox: object) -
         raise ConfigurationError(f"topology= must be a Topology, not {type(topology).__name__}")
     if not isinstance(jobs, Jobs | None):
         raise ConfigurationError(f"jobs= must be a Jobs, not {type(jobs).__name__}; write Jobs(store)")
-    if outbox is not None and not implements(outbox, OutboxKeeper):
-        raise ConfigurationError(f"outbox= must be the store of an outbox, not {type(outbox).__name__}")
+    if outbox is not None:
+        check_outbox_store("outbox", outbox)
+        if not implements(outbox, OutboxKeeper):
+            raise ConfigurationError(
+                f"outbox={type(outbox).__name__} is not an OutboxKeeper, so it cannot show its records; leave it out"
+            )
     given = Sources(topology=topology, jobs=jobs, outbox=outbox)
     if isinstance(source, App):
         return partial(_of_program, program_of(source), given)

@@ -20,8 +20,8 @@ from acemq.ops.base.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, 
 from acemq.ops.base.wording import counted
 from acemq.ops.messages.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.outbox.relay import OLD_RECORD_AGE
-from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
-from acemq.stores.outbox import OutboxCountingKeys, may_be_repeat
+from acemq.stores import OutboxKeeper, OutboxRecord
+from acemq.stores.outbox import OutboxTable, may_be_repeat
 lazy from acemq.jobs import Jobs
 lazy from acemq.stores.sql import DbOutboxStore
 
@@ -91,14 +91,13 @@ class RetiredRecord(msgspec.Struct, frozen=True):
 async def summarize(store: OutboxKeeper) -> OutboxSummary:
     """Return how many records are pending and how many are retired, and why they wait."""
     status = await store.status()
-    is_unattended = status.oldest is not None and status.oldest > OLD_RECORD_AGE
-    if is_unattended and implements(store, OutboxDiagnosing):
-        is_unattended = await store.is_unattended(OLD_RECORD_AGE)
-    found = (
-        FailingRecord(each.id, each.target, each.attempts, each.error) for each in await list_failing(store, limit=1)
-    )
+    is_late = status.oldest is not None and status.oldest > OLD_RECORD_AGE
+    is_unattended = is_late and await store.is_unattended(OLD_RECORD_AGE)
+    failing = None
+    for record in await list_failing(store, limit=1):
+        failing = FailingRecord(record.id, record.target, record.attempts, record.error)
     return OutboxSummary(
-        store.name, status.pending, status.retired, status.oldest, next(found, None), is_unattended, status.delayed
+        store.name, status.pending, status.retired, status.oldest, failing, is_unattended, status.delayed
     )
 
 
@@ -109,12 +108,12 @@ async def list_retired(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredR
 
 async def list_failing(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredRecord]:
     """Return records that have failed and are tried again, the oldest first."""
-    return [_retired_record(record) for record in await _failing(store, check_limit(limit))]
+    return [_retired_record(record) for record in await store.failing(check_limit(limit))]
 
 
 async def count_held_back(store: OutboxKeeper, failed: Sequence[RetiredRecord]) -> int:
     """Return how many other records wait behind these, or 0 if the store cannot count them."""
-    if not implements(store, OutboxCountingKeys):
+    if not implements(store, OutboxTable):
         return 0
     keys = [record.key for record in failed if record.key is not None]
     return max(sum([await store.pending_with_key(key) for key in set(keys)]) - len(keys), 0)
@@ -269,13 +268,9 @@ async def _for_each(ids: Sequence[str], act: Callable[[str], Awaitable[bool]], t
     return tally.result
 
 
-async def _failing(store: OutboxKeeper, most: int) -> list[OutboxRecord]:
-    return await store.failing(most) if implements(store, OutboxDiagnosing) else []
-
-
 async def _failed(store: OutboxKeeper) -> list[OutboxRecord]:
     # Retired ones last, so that a record that is retired meanwhile is not missed.
-    records = [*await _failing(store, MAX_MESSAGES), *await store.retired(MAX_MESSAGES)]
+    records = [*await store.failing(MAX_MESSAGES), *await store.retired(MAX_MESSAGES)]
     return list({record.id: record for record in records}.values())
 
 

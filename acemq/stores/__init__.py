@@ -1,7 +1,6 @@
 """The ports to a store, and the stores in memory, SQL databases, Redis and S3.
 
-Each port is a small Protocol that an application can implement itself. A relay needs the five methods of `OutboxStore`.
-Every other ability of a store is a Protocol of its own, and is used if the store has it.
+Each port is a Protocol that an application can implement itself. A relay needs only the five methods of `OutboxStore`.
 """
 
 from acemq.core.claims.idempotency import CLAIM_LEASE as CLAIM_LEASE
@@ -25,17 +24,9 @@ from acemq.stores.outbox import ERROR_LIMIT as ERROR_LIMIT
 from acemq.stores.outbox import ID_LIMIT as ID_LIMIT
 from acemq.stores.outbox import MAX_ATTEMPTS as MAX_ATTEMPTS
 from acemq.stores.outbox import RELAY_LEASE as RELAY_LEASE
-from acemq.stores.outbox import OutboxAddingMany as OutboxAddingMany
 from acemq.stores.outbox import OutboxBatch as OutboxBatch
-from acemq.stores.outbox import OutboxDelaying as OutboxDelaying
-from acemq.stores.outbox import OutboxDiagnosing as OutboxDiagnosing
-from acemq.stores.outbox import OutboxFailingMany as OutboxFailingMany
-from acemq.stores.outbox import OutboxFinding as OutboxFinding
 from acemq.stores.outbox import OutboxKeeper as OutboxKeeper
-from acemq.stores.outbox import OutboxListening as OutboxListening
-from acemq.stores.outbox import OutboxPostponing as OutboxPostponing
 from acemq.stores.outbox import OutboxRecord as OutboxRecord
-from acemq.stores.outbox import OutboxRetiring as OutboxRetiring
 from acemq.stores.outbox import OutboxStatus as OutboxStatus
 from acemq.stores.outbox import OutboxStore as OutboxStore
 from acemq.stores.outbox import OutboxWriter as OutboxWriter

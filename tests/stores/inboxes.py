@@ -19,7 +19,7 @@ class WithoutThread(Session):
 class StandInInbox:
     """Has no table, so a test can keep its virtual time. A subclass adds `claim_request`."""
 
-    def count_claims(self, claims):
+    def purges_due_after(self, claims):
         return 0
 
     def claim_new_on(self, connection, requests, retention):

@@ -217,7 +217,7 @@ async def test_a_purge_after_the_snapshot_of_the_handler_is_seen(bank):
     await bank.work_off("pay", entry := bank.envelope("e"))
     await bank.place.advance(40 * DAY)
     sessions = async_sessionmaker(bank.place.engine.execution_options(isolation_level="REPEATABLE READ"))
-    bank.inbox.count_claims = lambda claims: 0
+    bank.inbox.purges_due_after = lambda claims: 0
 
     async def get_session():
         async with sessions() as session:

@@ -61,9 +61,6 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
     def __getattr__(self, name: str) -> Callable[..., Any]:
         if name.startswith("_") or not iscoroutinefunction(getattr(self._kind, name, None)):
             raise AttributeError(name)
-
-        if name == "purge" and self._of_test is not None:
-            raise AttributeError(name)  # a relay would call it after each 15 s that the test advances
         return partial(self._call, name)
 
     async def _call(self, name: str, /, *args: object, **options: object) -> Any:
@@ -188,9 +185,9 @@ class DjangoInbox(DjangoStore[DbIdempotencyStore]):
     def claim_new_on(self, *args: Any) -> dict[str, OnceClaim]:
         return self._writer.claim_new_on(*args)
 
-    def count_claims(self, claims: int, /) -> int:
+    def purges_due_after(self, claims: int, /) -> int:
         """A test makes no purge, which would use its connection at any time, also while a handler waits for it."""
-        return 0 if is_testing() else self.table_owner.count_claims(claims)
+        return 0 if is_testing() else self.table_owner.purges_due_after(claims)
 
     @property
     def sees_purges_in_transaction(self) -> bool:
@@ -311,6 +308,8 @@ class DjangoOutbox(DjangoStore[DbOutboxStore]):
             raise self._other_transaction_error()
         try:
             yield database
+        except TopologyError as error:
+            raise TopologyError(*error.problems, advice=migrate_advice(self.alias)) from None
         except DatabaseError as error:
             if find_dialect(database.vendor).error_kind(error.__cause__ or error) is ErrorKind.SCHEMA:
                 text = f"database {self.alias!r} lacks the table of the outbox"

@@ -53,7 +53,7 @@ class MessageArrival(msgspec.Struct, frozen=True):
 
 
 def source_of(queue: str, reader: str = "") -> int:
-    """Return the hash of a queue or reader. Version 0.8 has another, so it keeps these claims for 30 days."""
+    """Return the hash of a queue or reader."""
     return int.from_bytes(queue_note(queue, reader)[-HASH_BYTES:], signed=True)
 
 

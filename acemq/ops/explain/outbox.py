@@ -5,7 +5,6 @@ from datetime import datetime
 
 from msgspec.structs import replace
 
-from acemq._util.inspection import implements
 from acemq._util.urls import without_secrets
 from acemq.core import headers as h
 from acemq.ops.attention.entries import NextStep
@@ -14,7 +13,7 @@ from acemq.ops.base.wording import counted, without_code
 from acemq.ops.explain.history import DELETED_RECORDS_TEXT, Event, SourceResult
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import DISCARDED_REPEAT, PartOutcome
-from acemq.stores import OutboxFinding, OutboxRecord
+from acemq.stores import OutboxRecord
 from acemq.stores.outbox import ALL_ATTEMPTS, DISCARDED, describe_target, is_unconfirmed
 
 
@@ -22,8 +21,6 @@ async def result_of_record(outbox: NamedOutbox, id: str) -> SourceResult:
     """Return the history of the record with this id."""
     store = outbox.store
     await store.check()
-    if not implements(store, OutboxFinding):
-        return SourceResult(source="outbox", looked=(), unsearched=(f"Outbox {outbox.name} cannot look for an id.",))
     looked = (f"outbox {outbox.name}",)
     if (found := await store.find(id)) is None:
         return SourceResult(source="outbox", looked=looked, gaps=(DELETED_RECORDS_TEXT,))

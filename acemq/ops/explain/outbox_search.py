@@ -17,7 +17,7 @@ from acemq.core.envelope import correlation_id_in, to_millis
 from acemq.ops.base.sources import NamedOutbox, reason_of
 from acemq.ops.explain.history import MAX_MATCHES, OPTIONAL_SHARE, SourceResult
 from acemq.ops.explain.outbox import message_id_of, result_of_records
-from acemq.stores.outbox import LINKING_HEADERS, OutboxFinding, OutboxSearching, OutboxTracing, PlacedRecord
+from acemq.stores.outbox import LINKING_HEADERS, OutboxKeeper, OutboxTable, PlacedRecord
 
 WINDOW_RECORDS = 50_000
 MAX_RECORDS = 200
@@ -28,7 +28,9 @@ class OutboxSearch:
     """The records that have the text as their key, or name it or one of their ids as id, cause or correlation."""
 
     def __init__(self, outbox: NamedOutbox, text: str, within: timedelta) -> None:
-        self._outbox, self._text, self._seconds = outbox, text, within.total_seconds()
+        self._outbox = outbox
+        self._text = text
+        self._seconds = within.total_seconds()
         self._found: dict[str, PlacedRecord] = {}
         self._of_key = 0
         self._unsearched: list[str] = []
@@ -52,24 +54,22 @@ class OutboxSearch:
     async def run(self) -> None:
         """The search for the text has the time limit, and that for the effects of its records has it once more."""
         store = self._outbox.store
-        missed = f"Outbox {self._outbox.name} was not searched for keys and correlation ids"
         try:
-            if implements(store, OutboxTracing):
+            if implements(store, OutboxTable):
                 await self._find_text(store)
                 await self._find_effects(store)
-            elif implements(store, OutboxSearching):
+            else:
                 async with asyncio.timeout(self._seconds):
                     await self._find_related(store)
-            else:
-                self._unsearched.append(f"{missed}.")
         except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
+            missed = f"Outbox {self._outbox.name} was not searched for keys and correlation ids"
             self._unsearched.append(f"{missed}: {reason_of(error, self._seconds)}")
 
     async def follow(self, ids: Collection[str]) -> None:
         """Add the effects of messages of other outboxes."""
         store = self._outbox.store
         new = set(ids) - self._ids()
-        if not new or self._unsearched or not implements(store, OutboxTracing):
+        if not new or self._unsearched or not implements(store, OutboxTable):
             return
         self._other_ids |= new
         count = len(self._found)
@@ -89,7 +89,7 @@ class OutboxSearch:
     async def catch_up(self) -> None:
         """Add the records that were committed since the search. A claim that was read meanwhile may have such ones."""
         store = self._outbox.store
-        if self._unsearched or not implements(store, OutboxTracing):
+        if self._unsearched or not implements(store, OutboxTable):
             return
         try:
             async with asyncio.timeout(self._seconds):
@@ -100,7 +100,7 @@ class OutboxSearch:
             reason = reason_of(error, self._seconds)
             self._unsearched.append(f"The newest records of outbox {self._outbox.name} may be missing: {reason}")
 
-    async def _find_text(self, store: OutboxTracing) -> None:
+    async def _find_text(self, store: OutboxTable) -> None:
         """Records from before the id's own can only have the same text as their key or correlation id."""
         found = list[PlacedRecord]()
 
@@ -121,7 +121,7 @@ class OutboxSearch:
             self._gaps.append(f"Older records of outbox {name} may have this id as their key or correlation id.")
         self._keep(found)
 
-    async def _find_effects(self, store: OutboxTracing) -> None:
+    async def _find_effects(self, store: OutboxTable) -> None:
         """Even if the text is their correlation id, an effect may have been given another one."""
 
         async def read() -> None:
@@ -135,22 +135,23 @@ class OutboxSearch:
         if not await _ends_in(self._seconds, reading):
             self._unsearched.append(f"The time was over before all effects were found in outbox {self._outbox.name}.")
 
-    async def _follow_in(self, store: OutboxTracing, window: range) -> None:
+    async def _follow_in(self, store: OutboxTable, window: range) -> None:
         """Each round finds the effects of the records of the round before."""
         asked = set[str]()
         while (ids := self._ids() - asked) and len(self._found) < MAX_RECORDS:
             asked |= ids
             self._keep(await store.find_linked(ids, None, window, MAX_RECORDS + 1))
 
-    async def _find_related(self, store: OutboxSearching) -> None:
-        """Such a store knows neither causes nor positions. But an effect has the correlation id of its cause."""
+    async def _find_related(self, store: OutboxKeeper) -> None:
+        """Search a store without positions. It knows no causes, but an effect has the correlation id of its cause."""
 
         async def related(text: str) -> list[PlacedRecord]:
             found = await store.find_related(text, MAX_RECORDS + 1)
             return [PlacedRecord(to_millis(record.created_at), record, end) for record, end in reversed(found)]
 
-        own = await store.find(self._text) if implements(store, OutboxFinding) else None
-        self._keep([] if own is None else [PlacedRecord(to_millis(own[0].created_at), *own)])
+        if (own := await store.find(self._text)) is not None:
+            record, ended_at = own
+            self._keep([PlacedRecord(to_millis(record.created_at), record, ended_at)])
         self._keep(await related(self._text))
         correlations = {correlation_id_in(each.record.headers) for each in self._found.values()}
         candidates = [each for text in correlations - {self._text} if text for each in await related(text)]
@@ -195,7 +196,7 @@ async def _ends_in(seconds: float, work: Awaitable[None]) -> bool:
     return True
 
 
-async def _forward(store: OutboxTracing, first: int) -> AsyncIterator[range]:
+async def _forward(store: OutboxTable, first: int) -> AsyncIterator[range]:
     """Yield the windows from this position on. Each begins at a record, as a purge leaves long gaps."""
     start: int | None = first
     while start is not None:
@@ -203,7 +204,7 @@ async def _forward(store: OutboxTracing, first: int) -> AsyncIterator[range]:
         start = await store.position_after(start + WINDOW_RECORDS - 1)
 
 
-async def _backward(store: OutboxTracing, before: int | None) -> AsyncIterator[range]:
+async def _backward(store: OutboxTable, before: int | None) -> AsyncIterator[range]:
     while (last := await store.position_before(before)) is not None:
         before = last - WINDOW_RECORDS + 1
         yield range(before, last + 1)

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 
-from acemq._util.inspection import implements
 from acemq.control.messages import MAX_SHOWN_BODY_BYTES, HaltStatus, HeldKeyStatus
 from acemq.core.topology.names import ordered_queue_of
 from acemq.jobs.values import Actor
@@ -17,7 +16,7 @@ from acemq.ops.base.sources import Sources
 from acemq.ops.messages.excerpts import whole_body
 from acemq.ops.processes.control import show_message
 from acemq.ops.processes.held_keys import find_held_store
-from acemq.stores import OutboxFinding, OutboxKeeper, OutboxRecord
+from acemq.stores import OutboxKeeper, OutboxRecord
 from acemq.stores.held import row_of
 
 NO_COPY_TEXT = (
@@ -28,7 +27,7 @@ NO_COPY_TEXT = (
 
 async def find_record(outbox: OutboxKeeper, halt: HaltStatus) -> tuple[OutboxRecord, datetime | None] | None:
     """Return the outbox record of a halted message, and when it was published."""
-    found = await outbox.find(halt.message_id) if implements(outbox, OutboxFinding) else None
+    found = await outbox.find(halt.message_id)
     return found if found is not None and ordered_queue_of(found[0].routing_key) == halt.name else None
 
 
@@ -57,5 +56,7 @@ async def read_body_before_skip(sources: Sources, stop: HaltStatus, within: time
     answer = await show_message(await sources.broker(), stop.name, stop.partition, stop.message_id, by=by)
     if answer is None:
         return None
-    rest = "\n… and the rest, which the dead letter will have" * (len(answer.body) == MAX_SHOWN_BODY_BYTES)
-    return whole_body(answer.body, answer.content_type) + rest
+    body = whole_body(answer.body, answer.content_type)
+    if len(answer.body) == MAX_SHOWN_BODY_BYTES:
+        body += "\n… and the rest, which the dead letter will have"
+    return body

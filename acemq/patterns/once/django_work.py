@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from datetime import timedelta
 from typing import Any, Self
 
@@ -12,7 +12,7 @@ from sqlalchemy import Connection
 
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
-from acemq._drivers.sql.watch.statements import NO_MARK
+from acemq._drivers.sql.watch.statements import NO_MARK, ClaimMark
 from acemq.core.claims.requests import ClaimRequest, OnceClaim
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.once.function import OnceFunction, Stages
@@ -117,24 +117,26 @@ class DjangoWork:
 
     async def claim(self, request: ClaimRequest, retention: timedelta) -> OnceClaim:
         self._check_autocommit()
-        watch = watches.get(self._alias)
-        claiming = nullcontext(NO_MARK) if watch is None else watch.claiming(watch.state_of(self._database.connection))
-        with claiming as mark:
+        with self._claiming() as mark:
             self._open_block()
             claim = self.inbox.claim_request_sync(replace(request, mark=mark), self._database.connection, retention)
-        if watch is not None and claim.answer == "in_progress":
+        if claim.answer == "in_progress" and (watch := watches.get(self._alias)) is not None:
             watch.note_held_claim()
         return claim
 
     async def claim_new(self, requests: Sequence[ClaimRequest], retention: timedelta) -> dict[str, OnceClaim]:
-        watch = watches.get(self._alias)
-        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
+        with self._claiming():
             return self.inbox.claim_new_on(borrow(self._database.connection), requests, retention)
 
     async def on_connection[T](self, call: Callable[[Connection], T]) -> T:
-        watch = watches.get(self._alias)
-        with nullcontext() if watch is None else watch.claiming(watch.state_of(self._database.connection)):
+        with self._claiming():
             return call(borrow(self._database.connection))
+
+    def _claiming(self) -> AbstractContextManager[ClaimMark]:
+        """Let the watch of the database, if it has one, limit the time of the statements in the block."""
+        if (watch := watches.get(self._alias)) is None:
+            return nullcontext(NO_MARK)
+        return watch.claiming(watch.state_of(self._database.connection))
 
     async def drop_connection(self) -> None:
         await self.roll_back()

@@ -1,7 +1,6 @@
 """Writes the notice of a failure to the outbox, in the transaction that stores the refusal."""
 
 import logging
-from typing import Protocol
 
 import msgspec
 from sqlalchemy import Connection
@@ -15,13 +14,10 @@ from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.patterns.outbox import Outbox
 from acemq.stores import OutboxRecord
+from acemq.stores.outbox import OutboxTable
 from acemq.stores.sql.outbox.headers import encode_headers
 
 log = logging.getLogger("acemq")
-
-
-class NoticeStore(Protocol):
-    def add_on(self, connection: Connection, record: OutboxRecord, /) -> None: ...
 
 
 class Notices(msgspec.Struct, frozen=True):
@@ -38,11 +34,13 @@ class Notice:
     def __init__(self, notices: Notices, letter: Outgoing, *, is_skip: bool) -> None:
         self.queue = notices.queue
         self.is_written = False
-        self._outbox, self._letter, self._is_skip = notices.outbox, letter, is_skip
+        self._outbox = notices.outbox
+        self._letter = letter
+        self._is_skip = is_skip
 
     def write(self, connection: Connection) -> None:
         """Add it to the outbox, or log why that cannot be. The refusal is stored either way."""
-        if self._outbox is None or not implements(store := self._outbox.store, NoticeStore):
+        if self._outbox is None or not implements(store := self._outbox.store, OutboxTable):
             self._log_omission("the database of its tenant has no outbox")
             return
         record = self._record_for(self._outbox)

@@ -18,7 +18,8 @@ class DuePurges:
         """The threads of plain handlers share this list."""
 
     def count(self, inbox: DbIdempotencyStore, claims: int) -> None:
-        self.inboxes += [inbox] * inbox.count_claims(claims)
+        for _ in range(inbox.purges_due_after(claims)):
+            self.inboxes.append(inbox)
 
     async def run(self) -> None:
         """A failure is not that of the waiting message, which may be another tenant's. The next purge catches up."""

@@ -17,15 +17,8 @@ from acemq.core.claims.claim_fingerprints import HASH_BYTES, body_hash
 from acemq.core.claims.replay_marks import OTHER_BODY, Doubt
 from acemq.core.marks import without_marks
 from acemq.errors import DecodeError, IdempotencyConflictError
-from acemq.stores import OutboxRecord, OutboxWriter
-from acemq.stores.outbox import (
-    ALL_ATTEMPTS,
-    MAY_BE_REPEAT,
-    OutboxAddingRetired,
-    OutboxComparing,
-    describe_target,
-    other_message_error,
-)
+from acemq.stores import OutboxKeeper, OutboxRecord, OutboxWriter
+from acemq.stores.outbox import ALL_ATTEMPTS, MAY_BE_REPEAT, describe_target, other_message_error
 
 log = logging.getLogger("acemq")
 
@@ -33,11 +26,11 @@ log = logging.getLogger("acemq")
 async def add_or_keep(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> bool:
     """Return whether the record is written as it is. A store that cannot keep a doubtful one raises its error."""
     try:
-        if is_added(await store.add(record, within)):
+        if await store.add(record, within):
             return True
         await _check_opaque(record, store, within, codecs)
     except IdempotencyConflictError:
-        if not implements(store, OutboxAddingRetired):
+        if not implements(store, OutboxKeeper):
             raise
         kept = _retired_copy(record, await _plain(record.body, record, codecs), codecs)
         _warn(record, kept, is_new=await store.add_retired(kept, within))
@@ -47,12 +40,12 @@ async def add_or_keep(record: OutboxRecord, store: OutboxWriter, within: Any, co
 def add_or_keep_sync(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs | None) -> bool:
     """Without the `codecs` of the record, an opaque body counts as the same."""
     try:
-        if is_added(store.add_sync(record, within)):
+        if store.add_sync(record, within):
             return True
         if codecs is not None:
             _check_opaque_sync(record, store, within, codecs)
     except IdempotencyConflictError:
-        if not implements(store, OutboxAddingRetired):
+        if not implements(store, OutboxKeeper):
             raise
         codecs = codecs or Codecs.default()
         kept = _retired_copy(record, _plain_sync(record.body, record, codecs), codecs)
@@ -60,21 +53,16 @@ def add_or_keep_sync(record: OutboxRecord, store: OutboxWriter, within: Any, cod
     return False
 
 
-def is_added(answer: bool | None) -> bool:
-    """A store of the program's own may return nothing, which no release has noticed."""
-    return answer is not False
-
-
 async def _check_opaque(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
     """Raise unless the stored record has this payload. A store cannot compare an opaque body."""
-    if is_opaque(record.body) and implements(store, OutboxComparing):
+    if is_opaque(record.body) and implements(store, OutboxKeeper):
         stored = await store.body_of(record.id, within)
         old = None if stored is None else await _plain(stored, record, codecs)
         _compare(record, old, await _plain(record.body, record, codecs))
 
 
 def _check_opaque_sync(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> None:
-    if is_opaque(record.body) and implements(store, OutboxComparing):
+    if is_opaque(record.body) and implements(store, OutboxKeeper):
         stored = store.body_of_sync(record.id, within)
         old = None if stored is None else _plain_sync(stored, record, codecs)
         _compare(record, old, _plain_sync(record.body, record, codecs))

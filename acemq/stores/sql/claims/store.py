@@ -122,7 +122,7 @@ class DbIdempotencyStore(TableStore):
         given = self._parameters(request, CLAIMED, check_duration("lease", lease), fingerprint)
         if self._needs_age(request):
             await retry_transaction(self._note_age, _is_blocked)
-        if self.count_claims(1):
+        if self.purges_due_after(1):
             await self.purge_routinely()
 
         def attempt(connection: Connection) -> IdempotencyClaim | None:
@@ -161,7 +161,7 @@ class DbIdempotencyStore(TableStore):
 
     # The purge
 
-    def count_claims(self, claims: int, /) -> int:
+    def purges_due_after(self, claims: int, /) -> int:
         """Count these claims, and return how often `purge_routinely` is due: at the first, and at each 500th."""
         due = range(self._claims_until_purge, claims + 1, CLAIMS_PER_PURGE)
         self._claims_until_purge += len(due) * CLAIMS_PER_PURGE - claims

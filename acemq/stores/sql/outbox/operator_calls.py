@@ -90,7 +90,7 @@ class OutboxOperatorCalls:
         return [_record_and_end(row) for row in rows]
 
     async def position_of(self, id: str, /) -> int | None:
-        """Called by `acemq explain`, as are the next three. See `OutboxTracing`."""
+        """Called by `acemq explain`, as are the next three. See `OutboxTable`."""
         return await self._read_number(self._statements.position_of, id=self._text_parameter(id))
 
     async def position_after(self, position: int, /) -> int | None:
