@@ -375,21 +375,6 @@ async def test_transactions_without_a_common_key_do_not_wait_for_each_other(plac
     assert await store.pending_count() == 50
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
-@pytest.mark.parametrize("last", [255, 32_767])
-async def test_a_table_with_the_locks_of_the_released_version_serves_until_it_has_more(place: Sql, last: int) -> None:
-    store = await place.outbox()
-    await place.execute(f"DELETE FROM acemq_outbox_slots WHERE slot NOT BETWEEN 0 AND {last}")
-    stores = [DbOutboxStore(place.engine) for _ in range(8)]
-    for _ in range(2):
-        await asyncio.gather(*(place.add(each, record(n, key="k")) for n, each in enumerate(stores)))
-        assert await store.pending_count() == 8
-        await place.execute("DELETE FROM acemq_outbox")
-        await store.create()
-    assert await place.execute("SELECT count(*), max(slot) FROM acemq_outbox_slots") == [(65_536, 32_767)]
-
-
 @pytest.mark.parametrize("of_the_engine", [False, True])
 def test_with_savepoints_a_connection_that_commits_by_itself_still_does(tmp_path: Path, of_the_engine: bool) -> None:
     url, by_itself = f"sqlite:///{tmp_path / 'shop.db'}", {"isolation_level": "AUTOCOMMIT"}

@@ -27,7 +27,7 @@ from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
-from acemq._drivers.sql.upgrades import find_parts, is_added, lacking_parts
+from acemq._drivers.sql.upgrades import find_parts, is_added
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores.sql.kept_connection import KeptConnection
@@ -216,7 +216,7 @@ class StoreEngine:
         return await run_transaction(self.engine, nullcontext, work)
 
     async def check_table(self, table: Table, home: HomeSchema | None = None) -> None:
-        """Raise `TopologyError` if the table is missing, needs an upgrade, or belongs to another program."""
+        """Raise `TopologyError` if the table is missing, lacks a newer column, or belongs to another program."""
 
         def read(connection: Connection) -> set[str]:
             return _parts_of(connection, table, None if home is None else home.search_again(connection))
@@ -225,7 +225,7 @@ class StoreEngine:
             advice = f"Is the name right, and is this its database? {self._create_advice}"
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
         _check_is_ours(table, parts)
-        if lacking := [str(each.name) for each in lacking_parts(table, parts) if is_added(each)]:
+        if lacking := [each.name for each in table.columns if each.name not in parts]:
             text = f"table {table.fullname!r} {NEEDS_UPGRADE}, as it has no {', '.join(lacking)}"
             raise TopologyError(text, advice=self._upgrade_advice)
 

@@ -1,4 +1,7 @@
-"""A Django project. Arguments: the URL of its database, and `leave` or `work`. `work` prints what it has done."""
+"""A Django project. Arguments: the URL of its database, and `leave`, `work` or `unmigrated`.
+
+`work` prints what it has done, and `unmigrated` the errors of both the others before `migrate`.
+"""
 
 import asyncio
 import sys
@@ -55,6 +58,14 @@ async def work():
     async with get_jobs() as jobs:
         await jobs.run("confirmations", until_idle=True)
 
+
+if ACTION == "unmigrated":
+    for attempt in (leave, lambda: asyncio.run(work())):
+        try:
+            attempt()
+        except acemq.TopologyError as error:
+            print(error)
+    sys.exit()
 
 call_command("migrate", verbosity=0)
 if ACTION == "leave":

@@ -6,7 +6,7 @@ key grow in the order of the commits. SQLite's single writer is that lock. On a 
     lock                          mode        purpose
     its destination and key       exclusive   the order. Order 7 in one queue does not wait for customer 7 in another.
     its key alone                 shared      keeps out a writer on MySQL that does not know its transaction
-    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: see `LEGACY_SLOTS`.
+    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: see `GROUP_SLOTS`.
 
 Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one key
 to several destinations take turns, in any order of their sends. Later keys take no gate, so gates cannot deadlock.
@@ -33,7 +33,7 @@ from acemq.stores import OutboxRecord
 from acemq.stores.outbox import DUE_TOLERANCE
 from acemq.stores.sql.outbox.statements import DELAYED, TEXT_PARAMETERS, typed_statement
 from acemq.stores.sql.store_engine import quoted_name
-from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
+from acemq.stores.sql.tables import GROUP_SLOTS, SLOTS
 
 KEY_GROUPS = 64
 """On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
@@ -123,8 +123,9 @@ class OutboxInserts:
             columns=f"{_COLUMNS}, attempts, last_error",
         )
         self.add_keyed = self._add_keyed()
-        """The inserts for a record with a key. On MySQL, the second and third serve a table of slots that lacks one or
-        two ranges. An insert adds no row there if one of its slots is missing."""
+        """The insert for a record with a key. On MySQL, it adds no row if one of its slots is missing."""
+        self.add_keyed_without_gate = self._add_with_slots(exclusive=("of_key",), shared=("of_group",))
+        """The same for a writer on MySQL that does not know its transaction. It locks the key for all destinations."""
         self.add_many = lru_cache(maxsize=16)(self._add_many)
         """Returns the insert of so many records, which locks no key. Each parameter ends in its record's number."""
         self.lock_keys = self._sql(
@@ -159,8 +160,8 @@ class OutboxInserts:
             return KeyLocks(of_destination, of_key, self._first_group + of_key % KEY_GROUPS)
         return KeyLocks(
             of_destination=of_destination % (SLOTS - GATE_SLOTS) - SLOTS,
-            of_key=LEGACY_SLOTS + of_key % (SLOTS - LEGACY_SLOTS),
-            of_group=of_key % LEGACY_SLOTS,
+            of_key=GROUP_SLOTS + of_key % (SLOTS - GROUP_SLOTS),
+            of_group=of_key % GROUP_SLOTS,
         )
 
     def gate_of(self, key: str) -> int:
@@ -183,20 +184,16 @@ class OutboxInserts:
             insert = f"WITH {locking}added AS ({insert} RETURNING seq) SELECT {self._returned} FROM added"
         return self._sql(insert)
 
-    def _add_keyed(self) -> list[TextClause]:
+    def _add_keyed(self) -> TextClause:
         if self._kind == "sqlite":
-            return [self.add]
+            return self.add
         if self._kind == "postgresql":
-            return [self._insert(f"SELECT {self._values} FROM held", f"held AS MATERIALIZED (SELECT {_LOCK_KEY}), ")]
-        return [
-            self._add_with_slots(exclusive=("gate", "of_destination"), shared=("of_key", "of_group")),
-            self._add_with_slots(exclusive=("of_key",), shared=("of_group",)),
-            self._add_with_slots(exclusive=("of_group",), shared=()),
-        ]
+            return self._insert(f"SELECT {self._values} FROM held", f"held AS MATERIALIZED (SELECT {_LOCK_KEY}), ")
+        return self._add_with_slots(exclusive=("gate", "of_destination"), shared=("of_key", "of_group"))
 
     def _add_with_slots(self, exclusive: tuple[str, ...], shared: tuple[str, ...]) -> TextClause:
-        # Each lock refers to the one before it (`+ 0 *`), so that it is not taken where that row is missing. Without
-        # the hint, MySQL takes it even then, and callers that go on to lock it exclusively deadlock.
+        # Each lock refers to the one before it (`+ 0 *`), so that it is taken only after that one. Without the hint,
+        # MySQL reads the subquery as a join, and locks in an order of its own.
         condition = ""
         for before, name in reversed(list(pairwise((*exclusive, *shared)))):
             mode = "LOCK IN SHARE MODE" if name in shared else "FOR UPDATE"

@@ -55,7 +55,7 @@ from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, DueRecords, hi
 from acemq.stores.sql.outbox.figures import figures_of
 from acemq.stores.sql.outbox.look_statements import LookStatements
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
-from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS
+from acemq.stores.sql.tables import GROUP_SLOTS, SLOTS
 
 MAX_BACKOFF_MILLISECONDS = 300_000
 """Longest pause after a failure."""
@@ -410,13 +410,13 @@ _PARAMETER = re.compile(r":(\w+)")
 _DEFAULT_TYPE = BigInteger()
 
 
-SLOT_RANGES = (range(-SLOTS, 0), range(LEGACY_SLOTS), range(LEGACY_SLOTS, SLOTS))
+SLOT_RANGES = (range(-SLOTS, 0), range(GROUP_SLOTS), range(GROUP_SLOTS, SLOTS))
 
 
 def _fill_slots(slots: str) -> tuple[str, str, str]:
     """Return a statement for each of `SLOT_RANGES`. They are separate, because a transaction may lock the rows that
     exist for long."""
-    former = ", ".join(f"({number})" for number in range(LEGACY_SLOTS))
+    groups = ", ".join(f"({number})" for number in range(GROUP_SLOTS))
     octal = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(8))
     number = "a.n + 8 * b.n + 64 * c.n + 512 * d.n + 4096 * e.n"
     unless_there = "ON DUPLICATE KEY UPDATE slot = slot"  # with INSERT IGNORE, a driver logs a warning for each row
@@ -424,6 +424,6 @@ def _fill_slots(slots: str) -> tuple[str, str, str]:
     numbers = "FROM digits a, digits b, digits c, digits d, digits e"
     return (
         f"{insert} {number} - {SLOTS} {numbers} WHERE true {unless_there}",
-        f"INSERT INTO {slots} (slot) VALUES {former} {unless_there}",
-        f"{insert} {number} {numbers} WHERE {number} >= {LEGACY_SLOTS} {unless_there}",
+        f"INSERT INTO {slots} (slot) VALUES {groups} {unless_there}",
+        f"{insert} {number} {numbers} WHERE {number} >= {GROUP_SLOTS} {unless_there}",
     )

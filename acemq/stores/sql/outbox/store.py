@@ -54,7 +54,7 @@ from acemq.stores.sql.outbox.statements import (
     TOKEN_TAGS,
     OutboxStatements,
 )
-from acemq.stores.sql.outbox.writer import Execute, Query, RowWriter
+from acemq.stores.sql.outbox.writer import Execute, Query, RowWriter, missing_slots_error
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
@@ -89,9 +89,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
 
     On MariaDB and MySQL, keys are compared byte by byte, and share the locks in the table `{table}_slots`. A
     transaction with hundreds of keys can deadlock with one that has other keys; repeat it then. That table needs 65,536
-    rows, which `create()` adds also while programs run; restart them afterwards. If 2,000 records or more wait behind a
-    retired one, each fetch becomes slower. On a connection of Django or of a driver, a key is locked for all
-    destinations.
+    rows, which `create()` adds. If 2,000 records or more wait behind a retired one, each fetch becomes slower. On a
+    connection of Django or of a driver, a key is locked for all destinations.
 
     On SQLite, `add` waits for every other writer. Use an engine from `with_savepoints`, and call `rollback()` after a
     `commit()` that has raised.
@@ -141,7 +140,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         self._set_up_or_defer(is_engine_deferred=source.is_deferred)
 
     def _set_up(self) -> None:
-        source, table = self._source, self.name
+        source = self._source
+        table = self.name
         schema = source.options["schema"]
         self._engine = database = StoreEngine(source.engine, "outbox", takes_turns=True)
         self._metadata = store_metadata(schema)
@@ -510,11 +510,8 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         of that name has other columns."""
 
         def fill(connection: Connection) -> None:
-            sql = self._statements
-            for slots, statement in zip(SLOT_RANGES, sql.fill_slots, strict=True):
-                there = connection.execute(sql.count_slots, {"low": slots.start, "end": slots.stop}).scalar_one()
-                if there < len(slots):
-                    connection.exec_driver_sql(statement)
+            for statement in self._missing_fills(connection):
+                connection.exec_driver_sql(statement)
 
         await self._engine.create_tables(self._metadata, self._table.fullname, fill)
         await self._engine.run_unbegun(self.upgrade_on)
@@ -525,10 +522,22 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
         return upgrade(connection, [self._table])
 
     async def check(self) -> None:
-        """Raise `TopologyError` if the table is missing or lacks columns."""
+        """Raise `TopologyError` if the table is missing or lacks columns, or if `{table}_slots` lacks rows."""
         await self._engine.check_table(self._table, self._home)
         if self._engine.kind == "mysql":
             await self._engine.check_table(self._metadata.tables[f"{self._table.fullname}_slots"], self._home)
+            if await self._engine.run(self._missing_fills):
+                raise missing_slots_error(self._table.fullname)
+
+    def _missing_fills(self, connection: Connection) -> list[str]:
+        """Return the statements that add the missing rows of `{table}_slots`."""
+        sql = self._statements
+        fills: list[str] = []
+        for slots, statement in zip(SLOT_RANGES, sql.fill_slots, strict=True):
+            there = connection.execute(sql.count_slots, {"low": slots.start, "end": slots.stop}).scalar_one()
+            if there < len(slots):
+                fills.append(statement)
+        return fills
 
 
 def _count_and_notify(rows: Sequence[Sequence[object]], later: Callable[[], object] | None) -> int:

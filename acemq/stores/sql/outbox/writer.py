@@ -17,6 +17,7 @@ from acemq.stores.outbox import id_taken_error, other_message_error
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
 from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
+from acemq.stores.sql.store_engine import NEEDS_UPGRADE
 
 type Execute = Callable[[TextClause, dict[str, Any]], int | None]
 """Runs a statement. Returns the number of rows that it has changed or found, or `None` if MySQL has refused an id."""
@@ -42,10 +43,6 @@ class RowWriter:
         self._table = table
         self._kind: DatabaseKind = kind
         self._statements = statements
-        self._missing_ranges = 0
-        """Ranges of slots that a MySQL table from before 0.4 lacks. The locks are then those of that version.
-
-        It is remembered: each search for a missing row locks a gap, and keeps `create()` from filling it."""
 
     def add(
         self,
@@ -82,19 +79,14 @@ class RowWriter:
         # In ascending order, two transactions with the same keys wait for each other, and do not deadlock.
         locks = sorted({self._statements.locks_of(record, key) for record, key in keyed})
         gate = self._statements.gate_of(keyed[0][1])
-        least_missing = 0
-        if self._kind == "mysql":
-            if transaction is None:
-                least_missing = 1
-            elif transaction in _PAST_THEIR_GATE:
-                gate = locks[0].of_destination  # It takes this lock anyway, so the same statement serves.
-            else:
-                _PAST_THEIR_GATE.add(transaction)
-        for missing in range(max(self._missing_ranges, least_missing), len(KeyLocks._fields)):
-            if (added := self._lock_and_add(records, gate, locks, missing, execute)) is not None:
-                return added
-            self._missing_ranges = min(missing + 1, len(KeyLocks._fields) - 1)
-        raise TopologyError(f"table '{self._table}_slots' lacks some of its rows", advice="Run await create()")
+        if self._kind == "postgresql":
+            return self._add_with_advisory_locks(records, gate, locks, execute)
+        if transaction is None:
+            return self._add_with_slots(records, None, locks, execute)
+        if transaction in _PAST_THEIR_GATE:
+            gate = locks[0].of_destination  # It takes this lock anyway, so the same statement serves.
+        _PAST_THEIR_GATE.add(transaction)
+        return self._add_with_slots(records, gate, locks, execute)
 
     def cancel(self, id: str, execute: Execute) -> bool:
         """Delete a delayed record. If it were only marked, a later message with its id would be skipped."""
@@ -110,27 +102,38 @@ class RowWriter:
             f"moving it, or a policy or trigger of the table {self._table!r} prevents that"
         )
 
-    def _lock_and_add(
-        self, records: Sequence[OutboxRecord], gate: int, locks: Sequence[KeyLocks], missing: int, execute: Execute
-    ) -> int | None:
-        """Return `None`, and add nothing, if the table of slots lacks more than `missing` ranges."""
+    def _add_with_advisory_locks(
+        self, records: Sequence[OutboxRecord], gate: int, locks: Sequence[KeyLocks], execute: Execute
+    ) -> int:
         sql = self._statements
         if len(records) == 1:
-            added = execute(
-                sql.add_keyed[missing], {**self._parameters(records[0]), **locks[0]._asdict(), "gate": gate}
-            )
-            if added == 0 and self._kind == "mysql":
-                return None
-            return added or 0
-        columns: list[list[int]] = [list(column) for column in zip(*locks, strict=True)]
-        if self._kind == "postgresql":
-            arrays = {f"locks_{name}": column for name, column in zip(KeyLocks._fields, columns, strict=True)}
-            execute(sql.lock_keys, {**arrays, "gate": gate})
-        else:
-            has_passed_gate = missing > 0 or self._lock_slots([[gate]], execute)
-            if not (has_passed_gate and self._lock_slots(columns[missing:], execute)):
-                return None
+            return execute(sql.add_keyed, {**self._parameters(records[0]), **locks[0]._asdict(), "gate": gate}) or 0
+        arrays = {f"locks_{name}": [getattr(each, name) for each in locks] for name in KeyLocks._fields}
+        execute(sql.lock_keys, {**arrays, "gate": gate})
         return self._add_without_locks(records, execute)
+
+    def _add_with_slots(
+        self, records: Sequence[OutboxRecord], gate: int | None, locks: Sequence[KeyLocks], execute: Execute
+    ) -> int:
+        """Without a gate, lock each key for all destinations. If a slot is missing, add nothing, and raise."""
+        sql = self._statements
+        if len(records) == 1:
+            statement = sql.add_keyed_without_gate if gate is None else sql.add_keyed
+            added = execute(statement, {**self._parameters(records[0]), **locks[0]._asdict(), "gate": gate})
+            if added == 0:
+                raise missing_slots_error(self._table)
+            return added or 0
+        if gate is not None:
+            self._lock_slots({gate}, execute, is_shared=False)
+            self._lock_slots({each.of_destination for each in locks}, execute, is_shared=False)
+        self._lock_slots({each.of_key for each in locks}, execute, is_shared=gate is not None)
+        self._lock_slots({each.of_group for each in locks}, execute, is_shared=True)
+        return self._add_without_locks(records, execute)
+
+    def _lock_slots(self, slots: set[int], execute: Execute, *, is_shared: bool) -> None:
+        for part in batched(sorted(slots), MAX_SLOTS_PER_LOCK, strict=False):
+            if execute(self._statements.lock_slots(part, is_shared=is_shared), {}) != len(part):
+                raise missing_slots_error(self._table)
 
     def _add_without_locks(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
         if len(records) == 1:
@@ -166,15 +169,6 @@ class RowWriter:
         if not any(is_opaque(record.body) or is_same_payload(record.body, bytes(body)) for (body,) in rows):
             raise other_message_error(record)
 
-    def _lock_slots(self, ranges: Sequence[list[int]], execute: Execute) -> bool:
-        """Lock the slots of the first range exclusively, and share the others. Return False if one is missing."""
-        for position, numbers in enumerate(ranges):
-            slots = sorted(set(numbers))
-            for part in batched(slots, MAX_SLOTS_PER_LOCK, strict=False):
-                if execute(self._statements.lock_slots(part, is_shared=position > 0), {}) != len(part):
-                    return False
-        return True
-
     def _parameters(self, record: OutboxRecord) -> dict[str, Any]:
         due_at = None if record.due_at is None else to_millis(record.due_at)
         texts: dict[str, Any] = {
@@ -196,6 +190,14 @@ class RowWriter:
 
     def _text(self, text: str | None) -> str | bytes | None:
         return None if text is None else text_parameter(self._kind, text)
+
+
+def missing_slots_error(table: str) -> TopologyError:
+    """Return the error for an outbox on MySQL from before 0.4, or from a generated migration."""
+    return TopologyError(
+        f"table '{table}_slots' {NEEDS_UPGRADE}, as it lacks rows that keys lock",
+        advice="Add them: `acemq tables create --only outbox --app module:app` (or --database URL), or await create()",
+    )
 
 
 def _parts_of(records: Sequence[OutboxRecord]) -> Iterator[Sequence[OutboxRecord]]:
