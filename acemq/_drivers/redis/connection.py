@@ -54,7 +54,9 @@ class RedisConnection:
         self._driver = driver
         hiredis = import_module("hiredis")
         self._parser = hiredis.Reader(
-            protocolError=exceptions.InvalidResponse, replyError=DefaultParser.parse_error, notEnoughData=_INCOMPLETE
+            protocolError=exceptions.InvalidResponse,
+            replyError=DefaultParser.parse_error,  # pyright: ignore[reportUnknownMemberType]
+            notEnoughData=_INCOMPLETE,
         )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
