@@ -68,6 +68,17 @@ async def test_a_start_names_the_command_which_keeps_the_claims(place, store):
     assert (await store.claim("done", lease=LEASE)).answer == "duplicate"
 
 
+async def test_a_start_does_not_need_the_index_of_sources_which_create_adds_for_the_last_release(place, store):
+    await place.execute("ALTER TABLE acemq_idempotency ADD source bigint")
+    await store.check()
+    assert (await store.claim("new", lease=LEASE)).answer == "claimed"
+
+    assert await store.create()
+    async with place.engine.connect() as connection:
+        indexes = await connection.run_sync(lambda sync: sa.inspect(sync).get_indexes("acemq_idempotency"))
+    assert "acemq_idempotency_source" in [each["name"] for each in indexes]
+
+
 async def test_several_processes_may_upgrade_at_once(place, store):
     assert any(await asyncio.gather(*(DbIdempotencyStore(place.engine).create() for _ in range(4))))
 
@@ -238,8 +249,6 @@ async def test_an_index_whose_build_was_cut_short_is_built_again(place, store):
         with pytest.raises(sa.exc.DBAPIError):
             await upgrading
     assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(1,)]
-    with pytest.raises(TopologyError, match="has no acemq_idempotency_source"):
-        await store.check()
     assert await store.create()
     assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(0,)]
 
