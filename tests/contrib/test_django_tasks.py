@@ -26,7 +26,7 @@ def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, req
 def test_a_job_exists_exactly_when_its_row_does_and_a_worker_runs_it(database, request):
     url = new_database(request, database)
     output = shell(url, "from depot.transactions import main; main()", code=-signal.SIGKILL)
-    assert output.count("lacks the tables for jobs; add 'acemq.contrib.django' to INSTALLED_APPS, and run `man") == 2
+    assert output.count("an older release; add 'acemq.contrib.django' to INSTALLED_APPS, and run `man") == 2
     assert labels(url) == sorted(KEPT)
 
     manage(url, "acemq_worker", "--until-idle", "--concurrency", "3")

@@ -1,4 +1,4 @@
-"""Job tables of version 2, as 0.2 has made them, become version 2.1."""
+"""The job tables of 0.1 and 0.2 lack groups. They are upgraded with all their jobs, or the start is refused."""
 
 import asyncio
 
@@ -7,61 +7,147 @@ import sqlalchemy as sa
 from alembic.autogenerate import compare_metadata, produce_migrations, render_python_code
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
+from typer.testing import CliRunner
 
-from acemq import DbJobStore, SchemaMissingError
+from acemq import App, DbJobStore, SchemaMissingError, TopologyError
+from acemq.cli.commands import app as commands
 from acemq.jobs import Jobs
-from acemq.jobs.stores.sql import layout
-from acemq.jobs.values import GROUP_HEADER, Dedupe, Requeue, Until
-from acemq.testing.conformance import JobStoreConformance
-from acemq.testing.conformance.jobs.bench import OPERATOR, Bench
-from tests.contrib.django_depot import manage, shell
-from tests.jobs.databases import DATABASES, execute, new_database, sync_engine
+from tests.contrib.django_depot import shell
+from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
 from tests.stored.opening import create_tables, load
-from tests.stored.programs.jobs import shop_at
-from tests.support.waiting import LIMIT
+from tests.stored.programs.jobs import FOR_EVER, Shop, shop_at
 
 pytestmark = pytest.mark.full
 
+WAITING = ["first", "last", "once", "second"]
+NAMES_COMMAND = "acemq_jobs' is from an older release.* run `acemq tables create"
+
+
+@pytest.fixture(params=["0.1", "0.2"])
+def release(request):
+    return request.param
+
 
 @pytest.fixture(params=DATABASES)
-def url(request):
-    load(f"{request.param}-0.2", url := new_database(request, request.param))
+def kind(request):
+    return request.param
+
+
+@pytest.fixture
+def url(request, kind, release):
+    load(f"{kind}-{release}", url := new_database(request, kind))
     return url
 
 
-def of(group):
-    return {"headers": {GROUP_HEADER: group}}
+def contents(url):
+    """Return the rows of each job table, without the columns of the upgrade."""
+    metadata = sa.MetaData()
+    rows = {}
+    with sync_engine(url, poolclass=sa.NullPool).connect() as connection:
+        metadata.reflect(connection, only=lambda name, _: name.startswith("acemq_job"))
+        for name, table in metadata.tables.items():
+            columns = [each for each in table.columns if each.name not in ("turn", "group_cap")]
+            rows[name] = sorted(map(repr, connection.execute(sa.select(*columns))))
+    assert rows["acemq_jobs"]
+    return rows
 
 
-async def test_jobs_run_before_and_after_the_upgrade(url, monkeypatch):
-    monkeypatch.setattr(layout, "UPGRADE_CHECK_SECONDS", 0)
-    bench = Bench(JobStoreConformance())
-    bench.store = DbJobStore(url, create_schema=False)
-    async with shop_at(url, is_mended=True) as shop, shop.jobs.work("default"):
-        jobs, echo = shop.jobs, shop.echo.options(queue="default")
-        assert await (await echo.enqueue("before")).result(LIMIT) == "before"
-        for refused in (echo.options(group="a").enqueue("x"), jobs.store.cap_groups("default", 1, OPERATOR)):
-            with pytest.raises(SchemaMissingError, match="acemq tables create"):
-                await refused
-        assert await jobs.store.groups("default", 5) == []
-        for _ in range(2):
-            await bench.add(dedupe=Dedupe("k", until=Until.STARTED, replace=True))
-        await bench.bury(run := await bench.run_one())
-        await bench.store.requeue([run.id], Requeue(), OPERATOR)
-        await bench.succeed(await bench.run_one())
-        assert {each.group_cap for each in await bench.store.queues()} == {None}
-
-        await asyncio.to_thread(create_tables, url)
-
-        for options in ({}, {"group": "a"}, {"group": "b", "delay": 0.05}):
-            assert await (await echo.options(**options).enqueue("after")).result(LIMIT) == "after"
-        await jobs.store.insert([bench.job(**of(group)) for group in "aaab"])
-        assert sorted(each.headers[GROUP_HEADER] for each in await bench.fetch(2)) == ["a", "b"]
-    await bench.store.close()
-    assert execute(url, "SELECT value FROM acemq_job_meta WHERE name = 'version'") == ["2"]
+def is_upgraded(url):
+    with sync_engine(url, poolclass=sa.NullPool).connect() as connection:
+        return "turn" in {each["name"] for each in sa.inspect(connection).get_columns("acemq_jobs")}
 
 
-async def test_alembic_and_a_store_that_may_create_tables_upgrade_them(url):
+async def run_twice(shop):
+    """Return the calls of two workers, one after the other."""
+    for _ in range(2):
+        await shop.jobs.run("words", until_idle=True)
+    return sorted(shop.calls)
+
+
+async def test_a_store_that_may_create_tables_upgrades_them_and_their_jobs_run_once(url):
+    before = contents(url)
+    async with Jobs(DbJobStore(url, create_schema=True), retention=FOR_EVER) as jobs:
+        assert contents(url) == before
+        shop = Shop(jobs, is_mended=True)
+        await shop.echo.options(group="a").enqueue("with a group")
+        assert await run_twice(shop) == [*WAITING, "with a group"]
+
+
+async def test_any_other_store_is_refused_until_the_command_has_upgraded_them(url):
+    before = contents(url)
+    shop = Shop(jobs := Jobs(DbJobStore(url, create_schema=False)), is_mended=True)
+    with pytest.raises(SchemaMissingError, match=NAMES_COMMAND):
+        await jobs.run("words", until_idle=True)
+    with pytest.raises(SchemaMissingError, match=NAMES_COMMAND):
+        await shop.echo.enqueue("refused")
+    await jobs.close()
+    checking = ["tables", "check", "--only", "jobs", "--database", url]
+    checked = await asyncio.to_thread(CliRunner().invoke, commands, checking)
+    assert checked.exit_code != 0
+    assert "older release" in checked.output
+    assert (shop.calls, is_upgraded(url)) == ([], False)
+    assert contents(url) == before
+
+    await asyncio.to_thread(create_tables, url)
+    assert contents(url) == before
+    async with shop_at(url, is_mended=True) as shop:
+        assert await run_twice(shop) == WAITING
+
+
+def test_a_refused_enqueue_in_a_transaction_stores_nothing_and_lets_it_commit(url):
+    before = contents(url)
+    engine = sync_engine(url, poolclass=sa.NullPool)
+    shop = Shop(Jobs(DbJobStore(engine, create_schema=False)), is_mended=True)
+    execute(url, "CREATE TABLE notes (number INTEGER)")
+    with engine.begin() as connection:
+        connection.exec_driver_sql("INSERT INTO notes VALUES (7)")
+        with pytest.raises(SchemaMissingError, match=NAMES_COMMAND):
+            shop.echo.enqueue_in_sync(connection, "refused")
+    assert execute(url, "SELECT number FROM notes") == [7]
+    assert contents(url) == before
+
+
+@pytest.mark.parametrize("kind", ["sqlite"])
+async def test_a_first_enqueue_in_a_transaction_upgrades_a_file_with_its_commit(url):
+    engine = sync_engine(url, poolclass=sa.NullPool)
+    shop = Shop(Jobs(DbJobStore(engine), retention=FOR_EVER), is_mended=True)
+    with engine.connect() as connection:
+        shop.echo.enqueue_in_sync(connection, "rolled back")
+        connection.rollback()
+        assert not is_upgraded(url)
+        shop.echo.enqueue_in_sync(connection, "within")
+        connection.commit()
+    async with shop.jobs:
+        assert await run_twice(shop) == [*WAITING, "within"]
+
+
+@pytest.mark.parametrize("kind", ["postgresql", "mariadb"])
+async def test_an_app_does_not_start(url):
+    before = contents(url)
+    app = App("memory://", database=(engine := async_engine(url)))
+    shop = Shop(app.jobs(), is_mended=True)
+    app.work(shop.jobs, "words")
+    with pytest.raises(TopologyError, match=NAMES_COMMAND):
+        async with app.lifespan():
+            pass
+    await engine.dispose()
+    assert (shop.calls, contents(url)) == ([], before)
+
+
+@pytest.mark.parametrize("kind", ["postgresql"])
+async def test_a_user_that_does_not_own_the_tables_is_told_the_command(url):
+    before = contents(url)
+    user = sa.make_url(url).database
+    execute(url, f"CREATE USER {user} PASSWORD 'x'", f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {user}")
+    store = DbJobStore(changed(url, username=user, password="x"), create_schema=True)
+    with pytest.raises(SchemaMissingError, match=r"its upgrade has failed: .*owner.* run `acemq tables create"):
+        await store.open()
+    await store.close()
+    assert contents(url) == before
+
+
+@pytest.mark.parametrize("release", ["0.2"])
+async def test_alembic_and_a_store_make_the_same_upgrade(url):
     metadata = sa.MetaData()
     DbJobStore(url).tables(metadata)
     engine = sync_engine(url, poolclass=sa.NullPool)
@@ -92,26 +178,38 @@ async def test_alembic_and_a_store_that_may_create_tables_upgrade_them(url):
 
 
 BEFORE_MIGRATE = """
-from django.core.management import call_command
-from django.db import transaction
+import asyncio
 from acemq import SchemaMissingError
-from acemq.contrib.django import with_options
 
-with transaction.atomic():
-    echo.enqueue()
+for start in (echo.enqueue, lambda: asyncio.run(get_jobs().run("words", until_idle=True))):
     try:
-        with_options(echo, group="a").enqueue()
+        start()
     except SchemaMissingError as error:
         print(error)
-call_command("migrate", run_syncdb=True)
-with_options(echo, group="a").enqueue()
-echo.enqueue()
+"""
+WITH_MIGRATE = """
+import asyncio
+from django.core.management import call_command
+from acemq.contrib.django import enqueue
+from tests.stored.programs.jobs import Shop
+
+async def work(shop):
+    async with shop.jobs:
+        for _ in range(2):
+            await shop.jobs.run("words", until_idle=True)
+
+call_command("migrate", verbosity=0)
+shop = Shop(get_jobs(), is_mended=True)
+enqueue(shop.echo.options(group="a"), "with a group")
+asyncio.run(work(shop))
+print(sorted(shop.calls))
 """
 
 
-def test_django_enqueues_before_migrate_has_upgraded_the_tables(url):
-    (stored,) = execute(url, "SELECT count(*) FROM acemq_jobs")
-    assert "`manage.py migrate` in Django" in shell(url, BEFORE_MIGRATE)
-    assert "Created the tables" not in manage(url, "migrate")
-    assert execute(url, "SELECT count(*) FROM acemq_jobs") == [stored + 3]
-    assert execute(url, "SELECT count(*) FROM acemq_jobs WHERE turn > 0") == [1]
+def test_django_is_refused_until_migrate_has_upgraded_them(url):
+    before = contents(url)
+    assert shell(url, BEFORE_MIGRATE).count("`manage.py migrate`") == 2
+    assert not is_upgraded(url)
+    assert contents(url) == before
+
+    assert str([*WAITING, "with a group"]) in shell(url, WITH_MIGRATE)

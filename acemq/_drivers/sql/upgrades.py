@@ -48,10 +48,9 @@ def added_column(name: str, kind: sa.types.TypeEngine[Any]) -> sa.Column[Any]:
     return sa.Column(name, kind, nullable=True, info={_IS_ADDED: True})
 
 
-def is_added(part: sa.Column[Any] | sa.Index) -> bool:
-    """Whether this is an `added_column`, or an index on one."""
-    columns = part.columns if isinstance(part, sa.Index) else [part]
-    return any(_IS_ADDED in each.info for each in columns)
+def is_added(column: sa.Column[Any]) -> bool:
+    """Whether this is an `added_column`."""
+    return _IS_ADDED in column.info
 
 
 # What a database has
@@ -113,7 +112,7 @@ def lacking_parts(table: sa.Table, names: Collection[str]) -> list[sa.Column[Any
 # The upgrade
 
 
-def upgrade(connection: sa.Connection, tables: Iterable[sa.Table], *, tries: int = MAX_TRIES) -> bool:
+def upgrade(connection: sa.Connection, tables: Iterable[sa.Table]) -> bool:
     """Add what these tables lack, and return whether there was any. On a server, no transaction may be open.
 
     Raises `StoreUnavailableError` if other transactions keep a table in use.
@@ -123,7 +122,7 @@ def upgrade(connection: sa.Connection, tables: Iterable[sa.Table], *, tries: int
         parts = find_parts(connection, [each.name for each in tables], tables[0].schema)
     outdated = [each for each in tables if lacking_parts(each, {one.name for one in parts if one.table == each.name})]
     for table in outdated:
-        _upgrade_table(connection, table, tries)
+        _upgrade_table(connection, table)
     return bool(outdated)
 
 
@@ -141,7 +140,7 @@ def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
     is_changed = False
     for schema in sorted(schema for schema, names in by_schema.items() if lacking_parts(table, names)):
         try:
-            _upgrade_table(connection, table.to_metadata(sa.MetaData(), schema=schema), MAX_TRIES)
+            _upgrade_table(connection, table.to_metadata(sa.MetaData(), schema=schema))
             is_changed = True
         except DBAPIError as error:
             if _error_kind(connection, error) is not ErrorKind.DENIED:
@@ -151,9 +150,10 @@ def upgrade_copies(connection: sa.Connection, table: sa.Table) -> bool:
     return is_changed
 
 
-def _upgrade_table(connection: sa.Connection, table: sa.Table, tries: int) -> None:
+def _upgrade_table(connection: sa.Connection, table: sa.Table) -> None:
     waits = UpgradeWaits(connection, table, partial(_short_transaction, connection))
     name = connection.dialect.identifier_preparer.format_table(table)
+    tries = MAX_TRIES
     races = 0
     awaited: int | None = None
     has_told_of_build = False

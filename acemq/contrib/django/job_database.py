@@ -59,6 +59,7 @@ class DjangoJobDatabase:
         self._tables = shared_tables(self.vendor, prefix, schema)
         self._channel = channel_of(self._tables) if listen and self.vendor == "postgresql" else None
         self._layout = TableLayout(self._tables)
+        self._is_checked = False
 
     @property
     def is_in_transaction(self) -> bool:
@@ -74,9 +75,8 @@ class DjangoJobDatabase:
         if self.vendor == "postgresql" and self.clock is None and is_single(jobs):
             later = notify_later_in_django(self._database)
             return [insert_single(self._query, self._found_tables(), jobs[0], None, self._channel, later)]
-        may_lack_groups = not self._layout.has_groups and any(job.group is not None for job in jobs)
-        # A dependency or a group may be refused here. Without a savepoint, Django would then undo the caller's work.
-        with self._writing(savepoint=any(job.after for job in jobs) or may_lack_groups) as tx:
+        # A dependency may be refused here. Without a savepoint, Django would then undo the caller's work.
+        with self._writing(savepoint=any(job.after for job in jobs)) as tx:
             inserted = inserting.insert_and_wake(tx, jobs)
             return [replace(each, created_at=to_time(tx.now)) if each.was_new else each for each in inserted]
 
@@ -144,18 +144,20 @@ class DjangoJobDatabase:
         with self._connection() as connection:
             is_upgraded = upgrade(connection, self._tables.all)
         self._layout = TableLayout(self._tables)
+        self._is_checked = False
         return is_created or is_upgraded
 
     def empty_tables(self) -> None:
-        with self._writing() as tx:
+        """Delete all rows, also those in the tables of an older release."""
+        with transaction.atomic(self.alias, savepoint=False), self._connection() as connection:
             for table in self._tables.all:
                 if table is not self._tables.meta:
-                    tx.change(sa.delete(table))
+                    connection.execute(sa.delete(table))
 
     def not_migrated(self) -> SchemaMissingError:
         option = "" if self.alias == "default" else f" --database {self.alias}"
         return SchemaMissingError(
-            f"database {self.alias!r} lacks the tables for jobs; "
+            f"database {self.alias!r} lacks the tables for jobs, or has those of an older release; "
             f"add 'acemq.contrib.django' to INSTALLED_APPS, and run `manage.py migrate{option}`"
         )
 
@@ -184,10 +186,18 @@ class DjangoJobDatabase:
             if writes and self.vendor == "sqlite":
                 # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
                 connection.execute(sa.delete(self._tables.meta).where(sa.false()))
-            yield JobTransaction(connection, self._layout.tables(connection), now, is_callers=True)
+            yield JobTransaction(connection, self._checked_tables(connection), now, is_callers=True)
+
+    def _checked_tables(self, connection: sa.Connection) -> JobTables:
+        """Return the tables. No store is opened for Django's connections, so the first call checks them."""
+        tables = self._layout.tables(connection)
+        if not (self._is_checked or schema.is_upgraded(connection, tables)):
+            raise self.not_migrated()
+        self._is_checked = True
+        return tables
 
     def _found_tables(self) -> JobTables:
-        if self._layout.is_known:
+        if self._is_checked:
             return self._layout.known()
         with transaction.mark_for_rollback_on_error(self.alias), self._borrowed() as tx:
             return tx.tables

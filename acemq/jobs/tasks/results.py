@@ -45,7 +45,7 @@ class ResultCodec:
     - `type` is one of the standard types.
     - `subclass` is the annotation and the name of the class that extends it.
     - `unfit` is an annotation that would change the value, with the reason.
-    - `places` brings such a value back. Version 0.8 passes over that field, so `unfit` keeps it from reading text.
+    - `places` brings such a value back, and comes with `unfit`.
     - `converted` is the change by a class that converts its own output again, and then the keys of its fields.
     - `stamp` belongs to the result of a step.
     """

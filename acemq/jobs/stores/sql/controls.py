@@ -12,7 +12,6 @@ from acemq.jobs.stores.rules import (
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.fetching import to_pending
 from acemq.jobs.stores.sql.inserting import ensure_subqueues
-from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
 from acemq.jobs.stores.sql.reading import records
 from acemq.jobs.stores.sql.rows import (
@@ -71,7 +70,6 @@ def cap(tx: JobTransaction, queue: str, most: int | None, revision: int, actor: 
 
 def cap_groups(tx: JobTransaction, queue: str, most: int | None, actor: Actor) -> bool:
     check_cap(most)
-    require_groups(tx)
     if lock_queue(tx, queue)["group_cap"] == most:
         return False
     _change_queue(tx, queue, {"group_cap": most})

@@ -56,14 +56,13 @@ def replace(tx: JobTransaction, jobs: Sequence[NewJob], owners: Mapping[str, str
     for chunk in chunks(latest):
         changes: list[Values] = []
         # With a lock, as a caller's snapshot may be older than the job.
-        columns = [j.c[name] for name in ("id", "queue", "state", "revision", "turn") if name in j.c]
+        columns = j.c["id", "queue", "state", "revision", "turn"]
         for old in tx.lock(sa.select(*columns).where(tx.by_id(j, chunk))):
             new = new_row(latest[old["id"]], tx.now)
             # The start of a fetched job now fails. A blocked job stays blocked.
             kept = {"id": old["id"], "state": min(old["state"], PENDING), "revision": old["revision"] + 1}
-            if "turn" in old:
-                group = latest[old["id"]].group
-                kept["turn"] = None if group is None and old["turn"] is None else turn_of(group)
+            group = latest[old["id"]].group
+            kept["turn"] = None if group is None and old["turn"] is None else turn_of(group)
             changes.append({**kept, **_NOT_FETCHED, **{name: new[name] for name in _REPLACED}})
             tx.wakes.add(old["queue"])
         tx.update_each(j, changes)

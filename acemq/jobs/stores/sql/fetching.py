@@ -71,10 +71,10 @@ def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched
 def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], turns: Turns) -> Fetched:
     subqueues = _open_subqueues(tx, request, found)
     limits = FetchLimits(tx, request.most)
-    firsts = _first_jobs(tx, subqueues, 1, finds_groups=tx.tables.has_groups)
+    firsts = _first_jobs(tx, subqueues, 1, finds_groups=True)
     due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
     heads = [row for row in firsts if row["due_at"] <= tx.now]
-    shared = {row["queue"] for row in heads if row.get("has_turns") or row["subqueue"].group_cap is not None}
+    shared = {row["queue"] for row in heads if row["has_turns"] or row["subqueue"].group_cap is not None}
     if shared:
         taken, started = _take_in_turns(tx, request, _list_in_turns(tx, request, heads, shared, limits, turns), limits)
         for each in (row["subqueue"] for row in heads if len(taken) < request.most):
@@ -219,7 +219,7 @@ def _open_subqueues(tx: JobTransaction, request: JobFetchRequest, found: Sequenc
             of_task = request.rates.get(row["task"]), request.group_rates.get(row["task"])
             rates = tuple(filter(None, (queue_limit(row["queue"], row), of_task[0])))
             probes = row["probes"] if half_open else None
-            made.append(Subqueue(*key, row["cap"], row["generation"], probes, rates, row.get("group_cap"), *of_task))
+            made.append(Subqueue(*key, row["cap"], row["generation"], probes, rates, row["group_cap"], *of_task))
     return made
 
 
@@ -291,7 +291,7 @@ def _select_subqueues(tables: JobTables) -> sa.Executable:
     s = tables.subqueues
     q = tables.queues
     b = tables.breakers
-    limits = [q.c[name] for name in ("cap", "group_cap", "rate_starts", "rate_per") if name in q.c]
+    limits = q.c["cap", "group_cap", "rate_starts", "rate_per"]
     one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups"), clock_of(tables)).subquery()
     found = (
         sa.select(s, *limits, b.c.state, b.c.until, b.c.generation, b.c.probes)

@@ -1,7 +1,7 @@
 """Keeps the column `turn`, by which a fetch goes round the groups of a queue.
 
 It is a hash of the job's group. In a queue with groups, a job without one has `UNGROUPED`. Elsewhere it has null, and
-costs no index an entry. Older versions store null too, so the header decides when a fetch admits such a job.
+costs no index an entry. Releases up to 0.2 have stored null too, so the header decides when a fetch admits a job.
 
 The index `turns` has the jobs that are due. Later ones stay in the index `later` until a fetch admits them.
 """
@@ -13,7 +13,6 @@ from typing import Any, cast
 import sqlalchemy as sa
 
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq.jobs.stores.sql.layout import find_groups
 from acemq.jobs.stores.sql.rows import PENDING, Row, Values, to_headers, to_time
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
@@ -59,9 +58,8 @@ def turns_of(rows: Sequence[Row], shared: Container[str]) -> list[int | None]:
 
 def restore_turns(tx: JobTransaction, rows: Sequence[Row], shared: Container[str]) -> None:
     """Give turns to jobs that have come back from the dead jobs."""
-    if tx.tables.has_groups:
-        turns = zip(rows, turns_of(rows, shared), strict=True)
-        tx.update_each(tx.tables.jobs, [{"id": row["id"], "turn": turn} for row, turn in turns if turn is not None])
+    turns = zip(rows, turns_of(rows, shared), strict=True)
+    tx.update_each(tx.tables.jobs, [{"id": row["id"], "turn": turn} for row, turn in turns if turn is not None])
 
 
 def select_in(
@@ -119,7 +117,7 @@ def _select_outside(tables: JobTables, names: tuple[str, ...]) -> sa.Executable:
 
 def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
     """If the queue has groups, it reads all unfinished jobs."""
-    if not find_groups(tx) or not _has_groups(tx, queue):
+    if not _has_groups(tx, queue):
         return []
     c = tx.tables.jobs.c
     size = sa.func.count()

@@ -12,7 +12,6 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.sql import debounce, waits
 from acemq.jobs.stores.sql.groups import select_in, turns_of
-from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.put_off import were_put_off
 from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
 from acemq.jobs.stores.sql.snapshots import latest_rows
@@ -33,8 +32,6 @@ def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool =
 
 
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
-    if any(job.group is not None for job in jobs):
-        require_groups(tx)
     there = set(waits.find_jobs(tx, (job.id for job in jobs))) if repeated else set[str]()
     is_ordered = any(job.lock is not None or job.after for job in jobs)
     # The check comes before any write, since a caller may commit in spite of the error.
@@ -48,9 +45,8 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         if job.id not in there and owners.get(job.id, job.id) == job.id:
             rows.append(new_row(job, tx.now))
             there.add(job.id)  # a batch may name one twice
-    if tx.tables.has_groups:
-        for row, turn in zip(rows, turns_of(rows, shared), strict=True):
-            row["turn"] = turn
+    for row, turn in zip(rows, turns_of(rows, shared), strict=True):
+        row["turn"] = turn
     if is_ordered:
         waits.link(tx, jobs, rows, dependencies, owners)
     stored = {row["id"] for row in rows}
@@ -84,7 +80,7 @@ def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, i
 def _select_subqueues(tables: JobTables) -> sa.Executable:
     t = tables.subqueue_rows
     found = sa.select(t, clock_of(tables)).where(t.c.queue.in_(sa.bindparam("queues")), t.c.nonce >= 0)
-    if not tables.has_groups or tables.dialect in MYSQL:
+    if tables.dialect in MYSQL:
         return found
     return found.add_columns(
         select_in(tables, "turns", {"queue": t.c.queue}, tables.jobs.c.turn).limit(1).label("turn")

@@ -266,7 +266,7 @@ def _queue_view(
         paused_by=row["paused_by"],
         note=row["note"],
         cap=row["cap"],
-        group_cap=row.get("group_cap"),
+        group_cap=row["group_cap"],
         rate=queue_rate(row),
         keep_done=row["keep_done"] and timedelta(microseconds=row["keep_done"]),
         keep_dead=row["keep_dead"] and timedelta(microseconds=row["keep_dead"]),
@@ -284,12 +284,11 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
     now = to_time(tx.now)
     open_tasks = {task for task, breaker in open_breakers(tx).items() if breaker.holds_jobs(now)}
     holds = rate_holds(tx)
-    turn = j.c.turn if tx.tables.has_groups else sa.literal_column("0", sa.Integer).label("turn")
     free: dict[str, datetime] = {}
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):
         first = [
-            sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at, turn)
+            sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at, j.c.turn)
             .where(j.c.state == sa.literal_column(str(PENDING)), *(j.c[name] == value for name, value in each.items()))
             .order_by(j.c.due_at)  # For `min`, PostgreSQL would read all jobs of a sub-queue that it takes to be small.
             .limit(1)

@@ -1,7 +1,7 @@
 """The frequent steps on PostgreSQL with an async engine, each in one round trip."""
 
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import timedelta
 from functools import lru_cache
 from itertools import groupby
@@ -69,7 +69,8 @@ class FastSteps:
     def __init__(
         self, database: JobDatabase, layout: TableLayout, turns: Turns, notifications: Notifications, *, is_own: bool
     ) -> None:
-        self._layout, self._turns = layout, turns
+        self._layout = layout
+        self._turns = turns
         self._shared: set[tuple[str, ...]] = set()
         """The queues of the requests whose last fetch has found groups."""
         pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
@@ -90,19 +91,19 @@ class FastSteps:
 
     def name_tables(self) -> None:
         """Write the statements. The store calls it when it opens, and knows the schema of its tables."""
-        names = sql.table_names(self._layout.known().variant(None, has_groups=True))
-
-        def fill(text: str, parts: Mapping[str, str] = sql.WITH_GROUPS) -> str:
-            return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
-
-        self._insert = {False: fill(sql.INSERT, sql.WITHOUT_GROUPS), True: fill(sql.INSERT)}
-        self._fetch = {False: fill(sql.FETCH, sql.WITHOUT_GROUPS), True: fill(sql.FETCH)}
-        """The key of these statements says whether the tables have groups."""
-        self._insert_grouped = fill(sql.INSERT, sql.FOR_GROUPED_JOBS)
-        self._fetch_in_turns, self._start, self._succeed = map(fill, (sql.FETCH_IN_TURNS, sql.START, sql.SUCCEED))
-        self._succeed_and_pass_on, self._pass_on = map(fill, (sql.SUCCEED_AND_PASS_ON, sql.PASS_ON))
-        self._record_steps, self._steps = map(fill, (sql.RECORD_STEPS, sql.STEPS))
-        self._wait, self._wake = map(fill, (sql.WAIT, sql.WAKE))
+        names = sql.table_names(self._layout.known())
+        self._insert = sql.INSERT.format_map(names)
+        self._insert_grouped = sql.INSERT_GROUPED.format_map(names)
+        self._fetch = sql.FETCH.format_map(names)
+        self._fetch_in_turns = sql.FETCH_IN_TURNS.format_map(names)
+        self._start = sql.START.format_map(names)
+        self._succeed = sql.SUCCEED.format_map(names)
+        self._succeed_and_pass_on = sql.SUCCEED_AND_PASS_ON.format_map(names)
+        self._pass_on = sql.PASS_ON.format_map(names)
+        self._record_steps = sql.RECORD_STEPS.format_map(names)
+        self._steps = sql.STEPS.format_map(names)
+        self._wait = sql.WAIT.format_map(names)
+        self._wake = sql.WAKE.format_map(names)
         self._find_writers = find_writers(names["jobs"])
 
     async def close(self) -> None:
@@ -111,8 +112,6 @@ class FastSteps:
 
     async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
         shared = {job.queue for job in jobs if GROUP_HEADER in job.headers}
-        if not self._layout.has_groups and (shared or not self._layout.is_known):
-            return None  # the general step looks for an upgrade
         kinds: list[Values] = []
         end = 0
         for _, alike in groupby(jobs, _kind_of_grouped if shared else _kind_of):
@@ -124,7 +123,7 @@ class FastSteps:
         payloads = [job.payload for job in jobs]
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
         values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
-        statement = self._insert_grouped if shared else self._insert[self._layout.has_groups]
+        statement = self._insert_grouped if shared else self._insert
         own = ([to_text(job.headers) for job in jobs], _array([turn_of(job.group) for job in jobs])) if shared else ()
         return list(map(Inserted, ids)) if await self._inserting.fetch(statement, now, *values, *own) else None
 
@@ -132,8 +131,6 @@ class FastSteps:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
             await self.settle(now, ())
             self._can_settle = True
-        if not self._layout.is_known:
-            return None
         if request.queues in self._shared:
             return await self._fetch_turns(now, request)
         return await self._fetch_oldest(now, request, has_passed_on=False)
@@ -146,7 +143,7 @@ class FastSteps:
                 (found,) = await self._fetching.fetch(self._find_writers)
                 self._floors.writers.note(0, *found.values())
         values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
-        rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values, has_passed_on)
+        rows = await self._fetching.fetch(self._fetch, now, *values, has_passed_on)
         if (first := rows[0])["has_turns"]:
             self._shared.add(request.queues)
             return await self._fetch_turns(now, request)

@@ -26,7 +26,26 @@ _NOW = f"(SELECT coalesce($1::bigint, {POSTGRESQL.statement_now}))"
 NAMED_NOW = f"coalesce(:given_now, {POSTGRESQL.statement_now})"
 """The statements in a caller's transaction go through SQLAlchemy or Django, and name their parameters."""
 
-INSERT = f"""
+_PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
+_DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
+  ORDER BY due_at, created_at, id"""
+
+_HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
+_OF_SUBQUEUE = "queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
+_TURNS = f"{_HAS_TURN} AND waiting = 0 AND {_OF_SUBQUEUE} AND due_at <= {_NOW}"
+_IN_TURN = "ORDER BY turn, due_at, created_at, id"
+_IS_LATER_DUE = f"""(
+  SELECT due_at FROM {_HAS_TURN} AND waiting > 0 AND {_OF_SUBQUEUE} ORDER BY due_at LIMIT 1) <= {_NOW}"""
+_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE}) IS TRUE"
+
+TURN_IN_QUEUE = f"""(
+  SELECT 0 FROM {_HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
+"""The turn of a new job without a group: null, unless its queue has jobs that take turns."""
+
+
+def _inserting(headers: str, turn: str) -> str:
+    """Return an insert with these expressions for the headers and the turn of each job."""
+    return f"""
 WITH kind AS MATERIALIZED (
   SELECT *, greatest(now + delay, run_at) AS due
   FROM {_NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
@@ -45,30 +64,27 @@ tag AS (
 stored AS (
   INSERT INTO {{jobs}} (id, payload, queue, task, node, rank_key, content_type, max_attempts, max_age,
     retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting,
-    state{{turn}})
+    state, turn)
   SELECT unnest(($3::text[])[first:last]), unnest(($4::text[])[first:last]), queue, task, node, rank_key, content_type,
-    max_attempts, max_age, retry_after_crash, created_by, {{headers}}, tags, now, due, due, due,
-    (due > now)::int, 0{{new_turn}}
+    max_attempts, max_age, retry_after_crash, created_by, {headers}, tags, now, due, due, due,
+    (due > now)::int, 0, {turn}
   FROM kind)
 SELECT CASE WHEN $5::text IS NOT NULL THEN pg_notify($5, queue)::text END FROM kind GROUP BY queue"""
+
+
+_TURN_OF_KIND = TURN_IN_QUEUE.replace("{queue}", "kind.queue")
+
+INSERT = _inserting("headers", _TURN_OF_KIND)
 """Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays.
 
 It stores nothing and returns no row if one of the jobs has ended: the network may deliver it after a second try."""
 
-_PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
-_DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
-  ORDER BY due_at, created_at, id"""
-
-_HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
-_OF_SUBQUEUE = "queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
-_TURNS = f"{_HAS_TURN} AND waiting = 0 AND {_OF_SUBQUEUE} AND due_at <= {_NOW}"
-_IN_TURN = "ORDER BY turn, due_at, created_at, id"
-_IS_LATER_DUE = f"""(
-  SELECT due_at FROM {_HAS_TURN} AND waiting > 0 AND {_OF_SUBQUEUE} ORDER BY due_at LIMIT 1) <= {_NOW}"""
-
-TURN_IN_QUEUE = f"""(
-  SELECT 0 FROM {_HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
-"""The turn of a new job without a group: null, unless its queue has jobs that take turns."""
+INSERT_GROUPED = _inserting(
+    "unnest(($8::text[])[first:last])",
+    f"""unnest(CASE WHEN is_shared THEN ($9::text::bigint[])[first:last]
+      ELSE array_fill({_TURN_OF_KIND}::bigint, ARRAY[last - first + 1]) END)""",
+)
+"""An insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
 
 _PERMITTED = f"""(
   SELECT $10::text::text[] FROM {{workers}} w WHERE w.id = $7 AND alive_until = $11 AND alive_until > {_NOW}
@@ -78,7 +94,7 @@ _PERMITTED = f"""(
 _LEAST_FENCE = f"(SELECT ({_NOW} - {FENCE_EPOCH}) / {FENCE_TICK} WHERE $1::bigint IS NULL)"
 
 _OPEN = f"""open AS MATERIALIZED (
-  SELECT s.*, subqueue, b.generation, {{has_cap}} OR coalesce(b.state, 0) <> 0
+  SELECT s.*, subqueue, b.generation, coalesce(q.cap, q.group_cap) IS NOT NULL OR coalesce(b.state, 0) <> 0
       OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
     coalesce((mark ->> 0)::bigint, $14::bigint) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
     coalesce(mark ->> 2, '') AS from_id
@@ -106,7 +122,7 @@ def _taking(rows: str) -> str:
   WHERE ctid = ANY (ARRAY({rows} WHERE NOT EXISTS (SELECT FROM declined)))
   RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
     state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
-    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by{{turn}})
+    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by, turn)
 SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
   EXISTS (SELECT FROM declined) AS is_declined, EXISTS (SELECT FROM ready WHERE has_turns) AS has_turns,
   EXISTS (SELECT FROM ready WHERE is_limited) AS is_limited,
@@ -121,7 +137,7 @@ FROM (SELECT) one LEFT JOIN taken ON true"""
 FETCH = f"""
 WITH {_OPEN},
 ready AS MATERIALIZED (
-  SELECT queue, task, node, rank_key, subqueue, generation, is_limited, {{has_turns}} AS has_turns, j.*
+  SELECT queue, task, node, rank_key, subqueue, generation, is_limited, {_HAS_TURNS} AS has_turns, j.*
   FROM open o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT 1) j (from_due, from_created, from_id)),
 declined AS MATERIALIZED (
   SELECT FROM ready WHERE is_limited OR has_turns UNION ALL SELECT FROM {_HAS_FOLLOWUPS} f WHERE NOT $15::bool),
@@ -145,7 +161,6 @@ was locked is missed, and fetched next time. If jobs take turns, it leaves them 
 
 The later parts begin at the job that `ready` has found, so that the entries of finished jobs are read only once."""
 
-_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE}) IS TRUE"
 _FIRST_AFTER = f"SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn > {{}} AND turn <= high {_IN_TURN} LIMIT 1"
 
 FETCH_IN_TURNS = f"""
@@ -190,29 +205,6 @@ chosen AS MATERIALIZED (
 
 It walks from the cursor to the first job of each group, and goes round again until it has `$6` jobs.
 It declines if a job has to be admitted to the index `turns`."""
-
-
-_TURN_OF_KIND = TURN_IN_QUEUE.replace("{queue}", "kind.queue")
-WITHOUT_GROUPS = {
-    "turn": "",
-    "new_turn": "",
-    "headers": "headers",
-    "has_cap": "q.cap IS NOT NULL",
-    "has_turns": "false",
-}
-"""Parts of the statements for tables of version 2."""
-WITH_GROUPS = WITHOUT_GROUPS | {
-    "turn": ", turn",
-    "new_turn": f", {_TURN_OF_KIND}",
-    "has_cap": "coalesce(q.cap, q.group_cap) IS NOT NULL",
-    "has_turns": _HAS_TURNS,
-}
-FOR_GROUPED_JOBS = WITH_GROUPS | {
-    "headers": "unnest(($8::text[])[first:last])",
-    "new_turn": f""", unnest(CASE WHEN is_shared THEN ($9::text::bigint[])[first:last]
-      ELSE array_fill({_TURN_OF_KIND}::bigint, ARRAY[last - first + 1]) END)""",
-}
-"""Parts of an insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
 
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""

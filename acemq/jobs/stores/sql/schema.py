@@ -12,7 +12,7 @@ from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
 VERSION = 2
-"""Version 2.1 adds groups. Its row still says 2, and workers refuse a higher number than their own."""
+"""Version 2.1 has added groups. Its row still says 2, because workers refuse a higher number than their own."""
 
 # The table `job_meta` has rows with these names.
 _VERSION = "version"
@@ -30,8 +30,8 @@ class Found(msgspec.Struct, frozen=True):
     place: str
     """Database and schema of the tables, in the server's words."""
     schema: str
-    has_groups: bool
-    """Whether an upgrade would add nothing."""
+    outdated: list[sa.Table]
+    """The tables that lack the columns or indexes of an upgrade."""
 
     @property
     def is_complete(self) -> bool:
@@ -43,11 +43,23 @@ class Found(msgspec.Struct, frozen=True):
         return None if self.installation is None else (self.installation, self.place)
 
     def check(self, dialect: str) -> None:
-        """Raise `SchemaMissingError` if a table is missing."""
+        """Raise `SchemaMissingError` if a table is missing or outdated."""
         if self.missing:
             names = ", ".join(repr(table.fullname) for table in self.missing[:3])
             more = f" and {len(self.missing) - 3} more" if len(self.missing) > 3 else ""
             raise SchemaMissingError(f"there is no table {names}{more} in this database. {create_advice(dialect)}")
+        if self.outdated:
+            raise self.outdated_error()
+
+    def outdated_error(self, failure: Exception | None = None) -> SchemaMissingError:
+        """`failure` says why the store's own upgrade has failed."""
+        reason = f"the table {self.outdated[0].fullname!r} is from an older release"
+        if failure is not None:
+            reason += f", and its upgrade has failed: {failure}"
+        return SchemaMissingError(
+            f"{reason}. Upgrade the tables: run `acemq tables create --only jobs --app module:app` "
+            "(or --database URL), `manage.py migrate` in Django, or a new migration from `store.tables()`"
+        )
 
 
 def create_advice(dialect: str) -> str:
@@ -77,12 +89,14 @@ def find(connection: sa.Connection, tables: JobTables) -> Found:
             )
     missing = [table for table in tables.all if table.name not in there]
     place, schema = there.get(tables.jobs.name) or next(iter(there.values()), ("", ""))
-    has_groups = all(part in parts for part in tables.added_parts if part[0] in there)
-    return Found(missing, meta.get(_INSTALLATION), place, schema, has_groups)
+    lacking = {table for table, _ in tables.added_parts - parts.keys()}
+    outdated = [table for table in tables.all if table.name in there and table.name in lacking]
+    return Found(missing, meta.get(_INSTALLATION), place, schema, outdated)
 
 
-def has_groups(connection: sa.Connection, tables: JobTables) -> bool:
-    return _parts(connection, tables).keys() >= tables.variant(None, has_groups=True).added_parts
+def is_upgraded(connection: sa.Connection, tables: JobTables) -> bool:
+    """Whether the database has all that an upgrade adds. Unlike `find`, it reads no row of the tables."""
+    return _parts(connection, tables).keys() >= tables.added_parts
 
 
 def _parts(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], tuple[str, str]]:
@@ -97,11 +111,11 @@ def create(connection: sa.Connection, tables: JobTables, home: str | None = None
     `home` is their schema, if it is known. The lock keeps the name that a process has before it knows the schema.
     """
     with install_lock(connection, *lock_of(tables.meta.fullname)):
-        tables = tables.variant(home, has_groups=True)
+        tables = tables.in_schema(home)
         found = find(connection, tables)
         if found.is_complete:
             return False
-        _create_tables(connection, tables.variant(None, has_groups=found.has_groups), found)
+        _create_tables(connection, tables, found)
         if found.installation is None:  # last, so that the next process completes a creation that was interrupted
             connection.execute(sa.delete(tables.meta))
             connection.execute(sa.insert(tables.meta), [{"name": _INSTALLATION, "value": str(uuid4())}, VERSION_ROW])

@@ -75,8 +75,7 @@ def insert_single(
 def _statement(tables: JobTables, given: tuple[str, ...], channel: str | None, *, can_wait: bool) -> sa.TextClause:
     names = table_names(tables)
     columns = {name: f":{name}" for name in given} | _BY_SERVER
-    if tables.has_groups:
-        columns["turn"] = TURN_IN_QUEUE.format(**names, queue=":queue")
+    columns["turn"] = TURN_IN_QUEUE.format(**names, queue=":queue")
     notify = notifying(f"'{channel}'", "queue", can_wait=can_wait) if channel else "NULL"
     parts = {"columns": ", ".join(columns), "values": ", ".join(columns.values()), "notify": notify}
     return sa.text(_STATEMENT.format(**names, **parts))

@@ -1,6 +1,5 @@
 """Opens the database of a job store, and runs its steps."""
 
-import logging
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
@@ -16,14 +15,12 @@ from acemq._drivers.sql.database import retry_transaction
 from acemq._drivers.sql.dialects import SQLITE, ErrorKind
 from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
 from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
-from acemq._drivers.sql.upgrades import MAX_TRIES
 from acemq._util.aio import run_in_driver_loop
 from acemq._util.checks import check_switch
 from acemq.core.clock import SYSTEM, Clock
 from acemq.errors import AcemqError, StoreUnavailableError, WrongDatabaseError
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.sql import followups, schema
-from acemq.jobs.stores.sql import schema as versions
 from acemq.jobs.stores.sql.connecting import check_server
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.errors import kind_of, passing_driver_errors, translate
@@ -34,11 +31,6 @@ from acemq.jobs.stores.sql.rows import to_microseconds
 from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.turns import Turns
-
-_TRIES_AT_OPENING = 3
-"""Only groups need the upgrade, so a start does not wait long for it."""
-
-log = logging.getLogger("acemq")
 
 
 class Runner:
@@ -88,12 +80,9 @@ class Runner:
             await self._retry(lambda: writer.call(SqliteFile.use_write_ahead_log))
         if not found.is_complete:
             await self._transact(lambda tx: self._layout.create(tx.connection))
-        if self._creates and not found.has_groups:
-            try:
-                await self._upgrade(_TRIES_AT_OPENING)
-            except StoreUnavailableError as error:  # only groups need it
-                log.warning("the job store has no groups yet: %s", error)
-        if not (found.is_complete and found.has_groups):
+        if found.outdated:
+            await self._upgrade_at_opening(found)
+        if found.outdated or not found.is_complete:
             found = await self._find()
         self._layout.note(found)
         if self.fast is not None:
@@ -113,17 +102,24 @@ class Runner:
 
     async def create(self) -> bool:
         is_created = await self._transact(lambda tx: self._layout.create(tx.connection))
-        is_upgraded = await self._upgrade(MAX_TRIES)
-        self._layout.has_groups = True
+        is_upgraded = await self._upgrade()
         return is_upgraded or is_created
 
-    async def _upgrade(self, tries: int) -> bool:
-        return await self._retry(lambda: self.database.run_without_limit(partial(self._layout.upgrade, tries=tries)))
+    async def _upgrade(self) -> bool:
+        return await self._retry(lambda: self.database.run_without_limit(self._layout.upgrade))
+
+    async def _upgrade_at_opening(self, found: schema.Found) -> None:
+        try:
+            await self._upgrade()
+        except StoreUnavailableError as error:
+            if error.transient:
+                raise
+            raise found.outdated_error(error) from error  # The service's user may not own the tables.
 
     async def check(self) -> None:
         (await self._find()).check(self.dialect)
 
-    async def _find(self) -> versions.Found:
+    async def _find(self) -> schema.Found:
         return await self._transact(lambda tx: self._layout.find(tx.connection), read_only=True)
 
     # Steps
@@ -177,8 +173,6 @@ class Runner:
         tables = self._layout.known() if is_opening else self._layout.tables(connection)
         tx = JobTransaction(connection, tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
-        if tx.tables is not tables:  # the work has found an upgrade
-            self._layout.has_groups = True
         if tx.followups:
             followups.conclude(tx)
         self.notifications.send(tx)
@@ -253,7 +247,7 @@ class CallerCheck:
     def __init__(self, engine: sa.Engine, layout: TableLayout, *, creates: bool) -> None:
         self._engine = engine
         self._layout = layout
-        self._tables = layout.latest
+        self._tables = layout.given
         self._creates = creates
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
@@ -274,15 +268,18 @@ class CallerCheck:
             named = self._layout.tables(connection)
         else:
             named = self._tables
-        found = schema.find(connection, named.variant(None, has_groups=True))
+        found = schema.find(connection, named)
         if not self._is_same_database(connection.engine, found):
             raise WrongDatabaseError(
                 f"{GIVEN} is on another database than that of the job store; one transaction cannot be on "
                 "both. Create the store with the engine of the session"
             )
         if is_file and self._creates and self.identity is None:
-            if not found.is_complete:  # The creation is not remembered, as the caller may roll back.
+            # Neither change is remembered, as the caller may roll back.
+            if not found.is_complete:
                 schema.create(connection, self._tables)
+            if found.outdated:
+                self._layout.upgrade(connection)
         else:
             found.check(connection.dialect.name)
             self._checked.add(connection.engine.pool)

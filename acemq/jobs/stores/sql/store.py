@@ -121,7 +121,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         tls: Tls | None = None,
         credentials: CredentialsSource | None = None,
     ) -> None:
-        """`create_schema`: whether `open` creates missing tables. Default: only in a SQLite file.
+        """`create_schema`: whether `open` creates and upgrades the tables. Default: only in a SQLite file.
 
         `durability`: on SQLite `"process"` is faster, and may lose the last jobs when the power fails.
 

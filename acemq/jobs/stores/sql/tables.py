@@ -132,10 +132,12 @@ def _check_name(option: str, name: object) -> None:
 class JobTables:
     """The tables of one store."""
 
-    def __init__(self, dialect: str, prefix: str, schema: str | None, metadata: sa.MetaData, has_groups: bool) -> None:
-        """`dialect`: name of SQLAlchemy's dialect, on which the indexes depend. `has_groups`: since version 2.1."""
-        self.metadata, self.has_groups = metadata, has_groups
-        self.dialect, self._prefix, self._schema = dialect, prefix, schema
+    def __init__(self, dialect: str, prefix: str, schema: str | None, metadata: sa.MetaData) -> None:
+        """`dialect`: name of SQLAlchemy's dialect, on which the indexes depend."""
+        self.metadata = metadata
+        self.dialect = dialect
+        self._prefix = prefix
+        self._schema = schema
         self.all: list[sa.Table] = []
         self.meta = self._table("job_meta", _key("name", _name()), _set("value", _short_text(255)))
         self.jobs = self._table(
@@ -200,18 +202,15 @@ class JobTables:
         self._add_rates()
         self._add_schedules()
         self._add_records()
-        self.added_parts: set[tuple[str, str]] = set()
-        """The names of the columns and indexes that version 2 lacks, each with that of its table."""
-        if has_groups:
-            self._add_groups()
+        self._add_groups()
 
-    def variant(self, schema: str | None, *, has_groups: bool) -> JobTables:
-        """Return these tables in another version, and with the name of their schema if it is given."""
-        return _shared_tables(self.dialect, self._prefix, schema or self._schema, has_groups)
+    def in_schema(self, schema: str | None) -> JobTables:
+        """Return these tables with the name of their schema, if it is given."""
+        return _shared_tables(self.dialect, self._prefix, schema or self._schema)
 
     def add_to(self, metadata: sa.MetaData) -> list[sa.Table]:
         """Describe the tables in SQLAlchemy's own types, so that a migration needs no import of acemq."""
-        tables = JobTables(self.dialect, self._prefix, self._schema, metadata, self.has_groups).all
+        tables = JobTables(self.dialect, self._prefix, self._schema, metadata).all
         for column in (column for table in tables for column in table.columns):
             if isinstance(column.type, KeyText):
                 column.type = column.type.stored
@@ -251,6 +250,7 @@ class JobTables:
         subqueue = (c.queue, c.task, c.node, c.rank_key)
         indexes = {"turns": (*subqueue, c.turn, c.due_at, c.created_at, c.id), "later": (*subqueue, c.due_at)}
         self.added_parts = {(self.jobs.name, "turn"), (self.queues.name, "group_cap")}
+        """The names of the columns and indexes that version 2 lacks, each with that of its table."""
         self.added_parts |= {(self.jobs.name, f"{self.jobs.name}_{name}") for name in indexes}
         self.conditions: dict[str, tuple[sa.ColumnElement[bool], ...]]
         """The conditions on the jobs for which each index is read.
@@ -481,9 +481,9 @@ def shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
         _check_name("schema", schema)
         if dialect == "sqlite":
             raise ConfigurationError(f"schema={schema!r} is for a server; in a SQLite file use prefix=")
-    return _shared_tables(dialect, prefix, schema, True)
+    return _shared_tables(dialect, prefix, schema)
 
 
 @lru_cache(maxsize=32)
-def _shared_tables(dialect: str, prefix: str, schema: str | None, has_groups: bool) -> JobTables:
-    return JobTables(dialect, prefix, schema, sa.MetaData(), has_groups)
+def _shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
+    return JobTables(dialect, prefix, schema, sa.MetaData())
