@@ -292,7 +292,7 @@ async def test_waiting_outlasts_an_outage_of_the_store(sim):
         return 42
 
     handle = await price.enqueue()
-    sim.link.refused = {"get", "results"}
+    sim.link.refused = {"state_of_job", "get", "results"}
     with pytest.raises(TimeoutError):
         await handle.wait(timedelta(milliseconds=10))
     result = asyncio.create_task(handle.result())
@@ -307,7 +307,7 @@ async def test_waiting_outlasts_an_outage_of_the_store(sim):
 
 async def test_waiting_ends_when_the_store_refuses_for_good():
     class Store(MemoryJobStore):
-        async def get(self, job_id):
+        async def state_of_job(self, job_id):
             raise StoreUnavailableError("wrong password", transient=False)
 
     _, take = jobs_and_task(Store())

@@ -342,6 +342,6 @@ async def test_the_ends_of_many_children_are_read_at_the_same_time(world, jobs, 
     world.link.calls.clear()
     handle = await start(handler)
     await world.advance(1)
-    assert world.link.calls["get"] < 5  # The first unfinished child ends the search.
+    assert world.link.calls["state_of_job"] + world.link.calls["get"] < 5  # The first unfinished child ends it.
     assert await world.result(handle) == [None] * 300
     assert len(rounds) < 30

@@ -137,7 +137,7 @@ async def test_signals_do_not_make_a_workflow_read_each_unfinished_child(world, 
     for number in range(5):
         await world.advance(60)
         await jobs.signal(handle.id, "item", number)
-    assert world.link.calls["get"] < 50
+    assert world.link.calls["state_of_job"] + world.link.calls["get"] < 50
 
 
 async def test_a_total_has_the_result_of_a_part_that_has_ended_long_before_the_last(world, jobs):
