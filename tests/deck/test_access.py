@@ -194,7 +194,7 @@ async def test_the_size_of_a_request_is_limited(calm_shop, amy):
         (lambda: Deck(authorize=failing), "nothing to show"),
         (lambda: Deck("amqp://localhost", authorize=failing), "an App or an open AceMQ, not str"),
         (lambda: Deck(jobs="sqlite:///jobs.db", authorize=failing), "must be a Jobs"),
-        (lambda: Deck(outbox=object(), authorize=failing), "store of an outbox"),
+        (lambda: Deck(outbox=object(), authorize=failing), "is not an outbox store"),
         (lambda: Deck(authorize=None), "must be a function"),
         (lambda: Operator(""), "1 to 128 characters"),
     ],

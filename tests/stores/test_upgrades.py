@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager, nullcontext
 from datetime import timedelta
 from itertools import count
 from types import SimpleNamespace
+from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
@@ -40,6 +41,11 @@ async def until_upgrade_waits(place):
     else:
         query = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
     await until_async(lambda: place.execute(query))
+
+
+async def upgrade_with_tries(connection, store, tries):
+    with patch.object(upgrades, "MAX_TRIES", tries):
+        return await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())])
 
 
 @pytest.fixture
@@ -118,7 +124,7 @@ async def test_it_gives_up_on_a_transaction_that_never_ends(place, store):
     async with place.engine.begin() as slow, place.engine.connect() as connection:
         await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
         with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
 
 
 @asynccontextmanager
@@ -152,7 +158,7 @@ def waits(monkeypatch):
 @pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
 async def test_it_gets_the_table_beside_handlers_that_take_seconds(place, store, caplog):
     async with overlapping_handlers(place, 2.4), place.engine.connect() as connection:
-        assert await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=12)
+        assert await upgrade_with_tries(connection, store, 12)
     assert "holds up new transactions" in caplog.text
 
 
@@ -165,7 +171,7 @@ async def test_beside_a_backup_each_wait_is_short_and_its_session_is_named(place
         session = f" {await backup.scalar(sa.text(f'SELECT {own_id}'))} of "
         async with overlapping_handlers(place, 0.3):
             with pytest.raises(StoreUnavailableError, match=f"keep it in use: .*{session}"):
-                await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=2)
+                await upgrade_with_tries(connection, store, 2)
     assert (waits, session in caplog.text) == ([1, 1], True)
 
 
@@ -194,7 +200,7 @@ async def test_a_user_who_cannot_see_transactions_upgrades_a_free_table_and_is_t
     async with place.engine.begin() as slow, engine.connect() as connection:
         await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
         with pytest.raises(StoreUnavailableError, match="privilege PROCESS"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
     assert await DbIdempotencyStore(engine).create()
 
 
@@ -218,7 +224,7 @@ async def test_it_names_a_session_that_changes_the_table_and_gives_up_on_it(plac
         await other.execute(sa.text("ANALYZE acemq_idempotency"))
         pid = await other.scalar(sa.text("SELECT pg_backend_pid()"))
         with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
     assert f"waits for the PostgreSQL session with pid {pid}" in caplog.text
 
 
@@ -231,7 +237,7 @@ async def test_it_waits_for_the_index_that_another_upgrade_builds(place, store, 
             await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
             first = asyncio.create_task(store.create())
             await until_upgrade_waits(place)
-            second = asyncio.create_task(connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1))
+            second = asyncio.create_task(upgrade_with_tries(connection, store, 1))
             await until(lambda: "waits for the PostgreSQL session" in caplog.text)
         assert await asyncio.gather(first, second) == [True, True]
 
