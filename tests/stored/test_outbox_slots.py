@@ -16,7 +16,8 @@ from tests.jobs.databases import changed, execute, new_database
 from tests.released import THIS_VERSION
 from tests.stored.opening import create_tables, load, take_all
 from tests.stored.programs.once import database_at
-from tests.stores.relaying import drained
+from tests.stores.relaying import drained, record
+from tests.support.waiting import LIMIT
 
 pytestmark = pytest.mark.full
 
@@ -58,6 +59,19 @@ async def test_a_relay_and_a_writer_are_refused_until_the_command_has_run(url, e
         async with outbox.relay():
             await drained(store)
         assert [each.payload for each in await take_all(mq, "records", int)] == [1, 2, 3, 4, 5]
+
+
+async def test_a_writer_that_is_refused_again_and_again_does_not_hold_up_the_upgrade(url, engine):
+    store = DbOutboxStore(engine)
+    async with engine.begin() as first:
+        with pytest.raises(TopologyError):
+            await store.add(record("a", key="ada"), first)
+    async with engine.begin() as still_open:
+        with pytest.raises(TopologyError):
+            await store.add(record("a", key="ada"), still_open)
+        await asyncio.wait_for(DbOutboxStore(engine).create(), LIMIT.total_seconds())
+    async with engine.begin() as later:
+        assert await store.add(record("a", key="ada"), later)
 
 
 def test_the_commands_call_it_outdated_and_then_upgraded(url):

@@ -31,7 +31,7 @@ from acemq._drivers.sql.notifying import UNSENT, notifying
 from acemq.core.topology.names import ordered_queue_of
 from acemq.stores import OutboxRecord
 from acemq.stores.outbox import DUE_TOLERANCE
-from acemq.stores.sql.outbox.statements import DELAYED, TEXT_PARAMETERS, typed_statement
+from acemq.stores.sql.outbox.statements import DELAYED, SLOT_RANGES, TEXT_PARAMETERS, typed_statement
 from acemq.stores.sql.store_engine import quoted_name
 from acemq.stores.sql.tables import GROUP_SLOTS, SLOTS
 
@@ -126,6 +126,9 @@ class OutboxInserts:
         """The insert for a record with a key. On MySQL, it adds no row if one of its slots is missing."""
         self.add_keyed_without_gate = self._add_with_slots(exclusive=("of_key",), shared=("of_group",))
         """The same for a writer on MySQL that does not know its transaction. It locks the key for all destinations."""
+        starts = ", ".join(str(each.start) for each in SLOT_RANGES)
+        self.find_slot_ranges = self._sql(f"SELECT slot FROM {self._slots} WHERE slot IN ({starts})")
+        """Returns a row for each of `SLOT_RANGES` that MySQL's table has, and locks nothing."""
         self.add_many = lru_cache(maxsize=16)(self._add_many)
         """Returns the insert of so many records, which locks no key. Each parameter ends in its record's number."""
         self.lock_keys = self._sql(

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import batched
-from typing import Any
+from typing import Any, NoReturn
 from weakref import WeakSet
 
 from sqlalchemy import RootTransaction, TextClause
@@ -16,7 +16,7 @@ from acemq.stores import OutboxRecord
 from acemq.stores.outbox import id_taken_error, other_message_error
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
-from acemq.stores.sql.outbox.statements import DELAYED, text_parameter, waiting_key
+from acemq.stores.sql.outbox.statements import DELAYED, SLOT_RANGES, text_parameter, waiting_key
 from acemq.stores.sql.store_engine import NEEDS_UPGRADE
 
 type Execute = Callable[[TextClause, dict[str, Any]], int | None]
@@ -43,6 +43,9 @@ class RowWriter:
         self._table = table
         self._kind: DatabaseKind = kind
         self._statements = statements
+        self._has_missed_slot = False
+        """A search for a missing slot locks a gap, which keeps `create()` from adding the slots. So after the first
+        miss, a writer looks without a lock until they are there."""
 
     def add(
         self,
@@ -117,11 +120,15 @@ class RowWriter:
     ) -> int:
         """Without a gate, lock each key for all destinations. If a slot is missing, add nothing, and raise."""
         sql = self._statements
+        if self._has_missed_slot:
+            if execute(sql.find_slot_ranges, {}) != len(SLOT_RANGES):
+                self._refuse_missing_slot()
+            self._has_missed_slot = False
         if len(records) == 1:
             statement = sql.add_keyed_without_gate if gate is None else sql.add_keyed
             added = execute(statement, {**self._parameters(records[0]), **locks[0]._asdict(), "gate": gate})
             if added == 0:
-                raise missing_slots_error(self._table)
+                self._refuse_missing_slot()
             return added or 0
         if gate is not None:
             self._lock_slots({gate}, execute, is_shared=False)
@@ -133,7 +140,11 @@ class RowWriter:
     def _lock_slots(self, slots: set[int], execute: Execute, *, is_shared: bool) -> None:
         for part in batched(sorted(slots), MAX_SLOTS_PER_LOCK, strict=False):
             if execute(self._statements.lock_slots(part, is_shared=is_shared), {}) != len(part):
-                raise missing_slots_error(self._table)
+                self._refuse_missing_slot()
+
+    def _refuse_missing_slot(self) -> NoReturn:
+        self._has_missed_slot = True
+        raise missing_slots_error(self._table)
 
     def _add_without_locks(self, records: Sequence[OutboxRecord], execute: Execute) -> int:
         if len(records) == 1:
