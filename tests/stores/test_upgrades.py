@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager, nullcontext
 from datetime import timedelta
 from itertools import count
 from types import SimpleNamespace
+from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
@@ -42,6 +43,11 @@ async def until_upgrade_waits(place):
     await until_async(lambda: place.execute(query))
 
 
+async def upgrade_with_tries(connection, store, tries):
+    with patch.object(upgrades, "MAX_TRIES", tries):
+        return await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())])
+
+
 @pytest.fixture
 async def store(place):
     await create_old_table(place)
@@ -66,6 +72,17 @@ async def test_a_start_names_the_command_which_keeps_the_claims(place, store):
         await store.claim("new", lease=LEASE)
     assert [await store.create(), await store.create()] == [True, False]
     assert (await store.claim("done", lease=LEASE)).answer == "duplicate"
+
+
+async def test_a_start_does_not_need_the_index_of_sources_which_create_adds_for_the_last_release(place, store):
+    await place.execute("ALTER TABLE acemq_idempotency ADD source bigint")
+    await store.check()
+    assert (await store.claim("new", lease=LEASE)).answer == "claimed"
+
+    assert await store.create()
+    async with place.engine.connect() as connection:
+        indexes = await connection.run_sync(lambda sync: sa.inspect(sync).get_indexes("acemq_idempotency"))
+    assert "acemq_idempotency_source" in [each["name"] for each in indexes]
 
 
 async def test_several_processes_may_upgrade_at_once(place, store):
@@ -107,7 +124,7 @@ async def test_it_gives_up_on_a_transaction_that_never_ends(place, store):
     async with place.engine.begin() as slow, place.engine.connect() as connection:
         await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
         with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
 
 
 @asynccontextmanager
@@ -141,7 +158,7 @@ def waits(monkeypatch):
 @pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
 async def test_it_gets_the_table_beside_handlers_that_take_seconds(place, store, caplog):
     async with overlapping_handlers(place, 2.4), place.engine.connect() as connection:
-        assert await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=12)
+        assert await upgrade_with_tries(connection, store, 12)
     assert "holds up new transactions" in caplog.text
 
 
@@ -154,7 +171,7 @@ async def test_beside_a_backup_each_wait_is_short_and_its_session_is_named(place
         session = f" {await backup.scalar(sa.text(f'SELECT {own_id}'))} of "
         async with overlapping_handlers(place, 0.3):
             with pytest.raises(StoreUnavailableError, match=f"keep it in use: .*{session}"):
-                await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=2)
+                await upgrade_with_tries(connection, store, 2)
     assert (waits, session in caplog.text) == ([1, 1], True)
 
 
@@ -183,7 +200,7 @@ async def test_a_user_who_cannot_see_transactions_upgrades_a_free_table_and_is_t
     async with place.engine.begin() as slow, engine.connect() as connection:
         await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
         with pytest.raises(StoreUnavailableError, match="privilege PROCESS"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
     assert await DbIdempotencyStore(engine).create()
 
 
@@ -207,7 +224,7 @@ async def test_it_names_a_session_that_changes_the_table_and_gives_up_on_it(plac
         await other.execute(sa.text("ANALYZE acemq_idempotency"))
         pid = await other.scalar(sa.text("SELECT pg_backend_pid()"))
         with pytest.raises(StoreUnavailableError, match="open transactions keep it in use"):
-            await connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1)
+            await upgrade_with_tries(connection, store, 1)
     assert f"waits for the PostgreSQL session with pid {pid}" in caplog.text
 
 
@@ -220,7 +237,7 @@ async def test_it_waits_for_the_index_that_another_upgrade_builds(place, store, 
             await slow.execute(sa.text(OLD_CLAIM), {"key": "slow"})
             first = asyncio.create_task(store.create())
             await until_upgrade_waits(place)
-            second = asyncio.create_task(connection.run_sync(upgrades.upgrade, [store.table(sa.MetaData())], tries=1))
+            second = asyncio.create_task(upgrade_with_tries(connection, store, 1))
             await until(lambda: "waits for the PostgreSQL session" in caplog.text)
         assert await asyncio.gather(first, second) == [True, True]
 
@@ -238,8 +255,6 @@ async def test_an_index_whose_build_was_cut_short_is_built_again(place, store):
         with pytest.raises(sa.exc.DBAPIError):
             await upgrading
     assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(1,)]
-    with pytest.raises(TopologyError, match="has no acemq_idempotency_source"):
-        await store.check()
     assert await store.create()
     assert await place.execute("SELECT count(*) FROM pg_index WHERE NOT indisvalid") == [(0,)]
 

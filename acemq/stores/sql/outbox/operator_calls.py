@@ -60,10 +60,6 @@ class OutboxOperatorCalls:
             await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
         )
 
-    async def oldest_age(self) -> timedelta | None:
-        """Return the age of the oldest pending record that is not retired."""
-        return (await self.status()).oldest
-
     async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
         """Return records that failed `max_attempts` times, oldest first. Relays leave them alone until they are
         released."""
@@ -94,7 +90,7 @@ class OutboxOperatorCalls:
         return [_record_and_end(row) for row in rows]
 
     async def position_of(self, id: str, /) -> int | None:
-        """Called by `acemq explain`, as are the next three. See `OutboxTracing`."""
+        """Called by `acemq explain`, as are the next three. See `OutboxTable`."""
         return await self._read_number(self._statements.position_of, id=self._text_parameter(id))
 
     async def position_after(self, position: int, /) -> int | None:
