@@ -12,6 +12,7 @@ AcemqError
 │   ├── PartitionCountError             keys would move to other partitions  .name .wanted .found
 │   ├── TaskDefinitionError             a function that cannot be a task
 │   ├── JobRefusedError                 a value beyond the limits of jobs    .field .value .rule
+│   │   └── ChangedArgumentError (also EncodeError)  it would arrive changed
 │   ├── ScheduleError                   a wrong CRON expression or zone      .expression .position
 │   ├── ScheduleConflictError           changed without a higher version     .schedule .version
 │   ├── NodeIdRequiredError             a schedule per node, and no node     .schedule
@@ -30,7 +31,7 @@ AcemqError
 │   │   └── ReplayError                 a replay stopped at this message     .result
 │   └── BatchPublishError               some of a batch did not get through  .results .confirmed .failed .safe_to_resend
 ├── CodecError
-│   ├── EncodeError                     a payload that cannot be written
+│   ├── EncodeError (also FatalError)   a payload that cannot be written
 │   ├── PayloadStoreError               a store could not be reached; tried again
 │   │   └── SchemaRegistryError         the same for the schema registry
 │   └── DecodeError (also FatalError)   a body that cannot be read           .content_type
@@ -81,6 +82,7 @@ __all__ = [
     "BatchPublishError",
     "BlockedError",
     "CapabilityError",
+    "ChangedArgumentError",
     "ChildDiedError",
     "ClosedError",
     "CodecError",
@@ -429,15 +431,6 @@ class CodecError(AcemqError):
     """A payload cannot be encoded, or a body cannot be decoded."""
 
 
-class EncodeError(CodecError):
-    """No codec can encode the payload. Nothing was sent.
-
-    Change the payload class or the codec.
-    """
-
-    outcome = "refused"
-
-
 class PayloadStoreError(CodecError):
     """The store that keeps large payloads could not be reached. Nothing was sent; a delivery uses up no attempt."""
 
@@ -465,6 +458,20 @@ class SchemaNotFoundError(AcemqError):
 
 class FatalError(AcemqError):
     """An error that a retry cannot resolve. If a handler raises it, the message is dead-lettered at once."""
+
+
+class EncodeError(CodecError, FatalError):
+    """The payload cannot be encoded, or would arrive changed. Nothing was sent.
+
+    A handler, task or step that raises it is not retried, because that would repeat its earlier effects. Change the
+    value, the payload class or the codec.
+    """
+
+    outcome = "refused"
+
+
+class ChangedArgumentError(JobRefusedError, EncodeError):
+    """An argument would not arrive at its task as it was given. Nothing was stored."""
 
 
 class DecodeError(CodecError, FatalError):

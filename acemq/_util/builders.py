@@ -1,5 +1,5 @@
 """Refuses a call on a builder whose result is thrown away: `ledger.partitions(8)` as a statement changes nothing.
-The same holds for a coroutine that would store something: `mail.enqueue(7)` without `await`.
+The same holds for a coroutine that would send or store something: `mail.enqueue(7)` without `await`.
 
 The check reads the caller's next instruction. A finalizer could not tell such a statement from a copy that a program
 keeps and then does not need, and it would report the mistake only after the work has begun.
@@ -67,11 +67,13 @@ def needs_await[F: Callable[..., object]](in_plain_code: str) -> Callable[[F], F
 
 
 def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collection[str]) -> F:
+    name = method.__name__
+
     @functools.wraps(method)
     def call(*arguments: Any, **options: Any) -> object:
         result = method(*arguments, **options)
         caller = sys._getframe().f_back  # pyright: ignore[reportPrivateUsage]
-        if caller is not None and _drops_result(caller, method.__name__, limits):
+        if caller is not None and _drops_result(caller, name, limits):
             if isinstance(result, CoroutineType):
                 result.close()  # Python would warn of it, too.
             raise ConfigurationError(problem)
@@ -82,8 +84,11 @@ def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collecti
 
 def _drops_result(caller: FrameType, name: str, limits: Collection[str]) -> bool:
     """Whether the caller's statement ends with a call of this method, and keeps no result."""
-    following = _next_opcode(caller)
-    if following not in (_POP_TOP, _PRINT):
+    code = caller.f_code.co_code
+    at = caller.f_lasti + 2
+    while (following := code[at]) == _CACHE:  # A call is never the last instruction.
+        at += 2
+    if following != _POP_TOP and following != _PRINT:
         return False
     done = [each for each in dis.get_instructions(caller.f_code) if each.offset <= caller.f_lasti][::-1]
     if _called_name(done) != name:
@@ -92,11 +97,6 @@ def _drops_result(caller: FrameType, name: str, limits: Collection[str]) -> bool
         return True
     statement = takewhile(lambda each: not each.opname.startswith(_ENDS), done)
     return any(each.opname == "LOAD_ATTR" and each.argval in limits for each in statement)
-
-
-def _next_opcode(caller: FrameType) -> int | None:
-    code = caller.f_code.co_code
-    return next((code[at] for at in range(caller.f_lasti + 2, len(code), 2) if code[at] != _CACHE), None)
 
 
 def _called_name(backwards: list[dis.Instruction]) -> str | None:

@@ -41,7 +41,8 @@ CLASS_HINT = ". The body does not fit "
 class Codec(Protocol):
     """Encodes payloads into one content type, and decodes it.
 
-    `encode` raises `EncodeError`, `decode` raises `DecodeError`. Any other exception counts as these.
+    `encode` raises `EncodeError`, `decode` raises `DecodeError`. Any other exception counts as these, and neither is
+    retried. A codec that cannot reach a service raises `PayloadStoreError`.
     """
 
     @property

@@ -26,7 +26,8 @@ class DirectCallWatcher(Protocol):
 
     def before_signal(self, *, can_join: bool, has_id: bool) -> None: ...
 
-    def before_cancel(self) -> None: ...
+    def before_change(self, what: str) -> None:
+        """`what` is a phrase such as "cancels a job"."""
 
     def before_django_enqueue(self, task: str, database: object, *, has_key: bool) -> None:
         """`database`: the connection of Django that stores the job."""

@@ -1,7 +1,8 @@
 """Tells from the error of a call whether it may have had its effect.
 
 The names of classes and attributes decide, and a few texts, as the errors of clients have no common base. For
-Python's own errors, the place where they were raised decides.
+Python's own errors, the place where they were raised decides. For those of the common HTTP clients, the rule is turned
+around: they leave doubt unless they show a refusal.
 """
 
 import re
@@ -11,11 +12,13 @@ import zlib
 from contextlib import suppress
 from typing import Any
 lazy from dis import opname
+lazy from ssl import SSLCertVerificationError
 
 from acemq.core.reasons import error_chain, flatten_errors, text_of
 from acemq.errors import (
     BatchPublishError,
     DecodeError,
+    EncodeError,
     FatalError,
     PublishFailedError,
     ResponderError,
@@ -45,6 +48,10 @@ _BAD_DATA_AND_BUGS = (
 )
 _UNREADABLE_ANSWERS = frozenset({"JSONDecodeError", "BadGzipFile", "BadZipFile", "ExpatError"})
 """These count wherever they are raised, because clients such as requests raise them again."""
+_HTTP_CLIENTS = frozenset({"aiohttp", "httpx", "httpx2", "requests", "urllib3"})
+_REFUSALS = range(400, 500)
+_SEND_ELSEWHERE = (307, 308)
+"""Any other redirect may be the answer to a request that was carried out."""
 
 
 def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
@@ -54,14 +61,41 @@ def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
     outcome is unknown. It is also unknown if the error, or a cause of it, is a timeout, a lost connection, an error of
     the server, or one of acemq's errors for work that may be done.
 
-    A fatal error is the caller's own answer, so only its class counts. `DecodeError` is the answer of no step.
+    A fatal error is the caller's own answer, so its causes do not count. But a codec's refusal and an answer that an
+    HTTP client cannot use are the answer of no step.
     """
-    return any(
-        isinstance(each, DecodeError) or _is_lost_answer(each)
-        if isinstance(each, FatalError) or (is_fatal and each is error)
-        else _is_crash(each) or _has_doubt(each, [])
-        for each in flatten_errors(error)
-    )
+    return any(_leaves_doubt(each, is_fatal=is_fatal and each is error) for each in flatten_errors(error))
+
+
+def _leaves_doubt(error: BaseException, *, is_fatal: bool) -> bool:
+    if isinstance(error, EncodeError | DecodeError):
+        return True
+    if _is_of_http_client(error) and not (_was_refused(error) or _was_never_sent(error)):
+        return True
+    if is_fatal or isinstance(error, FatalError):
+        return _is_lost_answer(error)
+    return _is_crash(error) or _has_doubt(error, [])
+
+
+def _is_of_http_client(error: BaseException | None) -> bool:
+    """A subclass from another package does not count, because an API may refuse with status 200."""
+    return type(error).__module__.partition(".")[0] in _HTTP_CLIENTS
+
+
+def _was_refused(error: BaseException) -> bool:
+    # aiohttp gives status 400 to an answer that it cannot parse. The error of its parser is then the cause.
+    if _is_of_http_client(error.__cause__) or not any(status in _REFUSALS for status in _statuses(error)):
+        return False
+    redirects: Any = _read(error, "history") or _read(_read(error, "response"), "history") or ()
+    return all(status in _SEND_ELSEWHERE for each in redirects for status in _statuses(each))
+
+
+def _was_never_sent(error: BaseException) -> bool:
+    """requests and urllib3 wrap the reason in their errors. The context may be the failure of an earlier request."""
+    if _is_not_connected(error) or isinstance(error, SSLCertVerificationError):
+        return True
+    wrapped = (each for each in (_read(error, "reason"), *error.args) if isinstance(each, BaseException))
+    return any(map(_was_never_sent, wrapped))
 
 
 def _is_crash(error: BaseException) -> bool:
@@ -129,11 +163,16 @@ def _is_server_error(error: BaseException) -> bool:
     if "RpcError" in _class_names(error) and callable(code := _read(error, "code")):
         with suppress(Exception):  # Another library may have a class of this name.
             return _read(code(), "name") in _UNKNOWN_IN_GRPC
-    response: Any = _read(error, "response")
-    statuses = [_read(each, name) for each in (error, response) for name in _STATUS_ATTRIBUTES]
+    return any(status in _SERVER_ERRORS for status in _statuses(error))
+
+
+def _statuses(owner: object) -> list[int]:
+    """Return the HTTP statuses that an error or a response names."""
+    response: Any = _read(owner, "response")
+    statuses = [_read(each, name) for each in (owner, response) for name in _STATUS_ATTRIBUTES]
     with suppress(LookupError, TypeError):
         statuses.append(response["ResponseMetadata"]["HTTPStatusCode"])  # botocore
-    return any(isinstance(status, int) and status in _SERVER_ERRORS for status in statuses)
+    return [status for status in statuses if isinstance(status, int)]
 
 
 def _read(owner: object, name: str) -> object:

@@ -86,9 +86,12 @@ class BlockingJobs:
         return iter(lambda: self.run(lambda _: anext(updates, None)), None)
 
     def run[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:
-        """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""
+        """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`.
+
+        Under `once`, its calls join the transaction as they would in an `async` function.
+        """
         self._note_opening()
-        return self._runtime.call_from_thread(lambda: work(self._jobs))
+        return self._runtime.run_from_thread(lambda: work(self._jobs))
 
     def close(self) -> None:
         """Drain workers and close the store, if this object has opened it in the background. Safe to repeat."""

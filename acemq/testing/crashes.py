@@ -110,7 +110,7 @@ class DirectCalls:
     def before_signal(self, *, can_join: bool, has_id: bool) -> None:
         self._before("signal")
 
-    def before_cancel(self) -> None: ...
+    def before_change(self, what: str) -> None: ...
 
     def before_django_enqueue(self, task: str, database: object, *, has_key: bool) -> None:
         self._before("enqueue")

@@ -1,7 +1,7 @@
 """Simulated crashes of handlers: before a direct send, before the commit of `once`, and before the acknowledgement.
 
 A single message of a plain queue loses its acknowledgement, and the broker delivers it again. All other repeats happen
-at once, on a copy of the message, so that no later message overtakes them.
+in place, on a copy of the message, so that no later message overtakes them.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from weakref import WeakKeyDictionary, WeakSet
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import Clock, sleep
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.transport import Delivery, Settled, Settlement, Transport, Verb
@@ -41,6 +42,8 @@ _RULES: dict[_Moment, str] = {
     ),
 }
 _FAILURES = (Verdict.RETRY, Verdict.REJECT, Verdict.PARK)
+_SHORTEST_SLEEP_SECONDS = 1e-6
+"""The harness runs the due jobs before it moves its clock."""
 
 _CURRENT_RUN: ContextVar[_Run | None] = ContextVar("acemq_run_with_crashes", default=None)
 
@@ -48,8 +51,9 @@ _CURRENT_RUN: ContextVar[_Run | None] = ContextVar("acemq_run_with_crashes", def
 class MessageCrashes(PublishInterceptor):
     """The crashes of the handlers of one connection."""
 
-    def __init__(self, crashes: Crashes) -> None:
+    def __init__(self, crashes: Crashes, clock: Clock) -> None:
         self._crashes = crashes
+        self._clock = clock
         self._to_lose: WeakKeyDictionary[Delivery, Message[Any]] = WeakKeyDictionary()
         """Accepted deliveries whose acknowledgement will be lost."""
         self._lost: dict[QueuedMessage, Message[Any]] = {}
@@ -57,6 +61,8 @@ class MessageCrashes(PublishInterceptor):
         self._redeliveries: WeakSet[Delivery] = WeakSet()
         """The later deliveries of these messages that have reached a handler."""
         self._sent_by_repeats: set[str] = set()
+        self._with_jobs: set[tuple[str, ...]] = set()
+        """The messages whose handler has enqueued a job directly."""
 
     # The seams of the connection
 
@@ -83,6 +89,7 @@ class MessageCrashes(PublishInterceptor):
         again = _copier(messages)
         make_run = partial(_Run, self._crashes, call, is_batch=is_batch)
 
+        await self._let_jobs_run(first for first in lost if first)
         run = await make_run(messages, is_repeat=any(lost), may_crash=again is not None).run()
         while run.crashed_at is not None and again is not None:
             moment = run.crashed_at
@@ -90,6 +97,9 @@ class MessageCrashes(PublishInterceptor):
             # The first run never tried its commit, so a failure of that is not the fault of the repeat.
             if moment == "commit" and not run.has_reached_commit:
                 self._note_failures(moment, messages, run.outcomes)
+
+        if run.has_enqueued:
+            self._with_jobs.update(_point("acknowledgement", each) for each in messages)
 
         accepted: list[int] = []
         for position, (message, first, outcome) in enumerate(zip(messages, lost, run.outcomes, strict=True)):
@@ -104,12 +114,18 @@ class MessageCrashes(PublishInterceptor):
         if not (in_place or is_batch):  # A new batch could mix a repeat with a message that fails.
             self._to_lose.update((messages[each].delivery, messages[each]) for each in accepted)
         elif again is not None and (due := [each for each in accepted if self._strikes(messages[each])]):
+            await self._let_jobs_run(messages[each] for each in due)
             copies = again()
             repeat = await make_run([copies[each] for each in due], is_repeat=True, may_crash=False).run()
             self._note_failures("acknowledgement", [messages[each] for each in due], repeat.outcomes)
         if isinstance(run.answer, BaseException):
             raise run.answer
         return run.answer
+
+    async def _let_jobs_run(self, repeated: Iterable[Message[Any]]) -> None:
+        """After a real crash, a job has often ended and freed its dedupe key before its message comes again."""
+        if any(_point("acknowledgement", each) in self._with_jobs for each in repeated):
+            await sleep(self._clock, _SHORTEST_SLEEP_SECONDS)
 
     def _strikes(self, message: Message[Any]) -> bool:
         what = "saving the offset" if message.reader else "the acknowledgement"
@@ -198,6 +214,7 @@ class _Run:
         self.messages, self.is_repeat = messages, is_repeat
         self.crashed_at: _Moment | None = None
         self.has_reached_commit = False
+        self.has_enqueued = False
         self.answer: object = None
         """What the handler has returned or raised."""
         self.outcomes: list[object] = []
@@ -223,6 +240,7 @@ class _Run:
 
     def _before_direct_call(self, kind: str) -> None:
         self.crash_if_due("send", f"the first direct {kind} by the handler", self.messages)
+        self.has_enqueued |= kind == "enqueue"
 
     def crash_if_due(self, moment: _Moment, what: str, messages: Sequence[Message[Any]]) -> None:
         if self.crashed_at is None and self._may_crash:

@@ -1,7 +1,9 @@
 """The memory store that replaces a job store of the program in a harness."""
 
+from asyncio import AbstractEventLoop
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from copy import copy
 from functools import cached_property, partial
 from typing import NamedTuple
 
@@ -9,15 +11,16 @@ from msgspec.structs import replace
 lazy from sqlalchemy import Connection, select
 lazy from sqlalchemy.orm import Session
 
-from acemq._util.aio import is_running_on
+from acemq._util.aio import Portal, is_running_on
 from acemq._util.aio.no_loop import run_at_once
 from acemq._util.inspection import implements
 from acemq.core.clock import MovableClock
-from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
+from acemq.errors import AcemqError, CapabilityError, JobRefusedError, NotWaitingError
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.rows import JobRow
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
-from acemq.jobs.stores.port import JoiningJobStore
+from acemq.jobs.stores.port import JoiningJobStore, StoreCall
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.signals import accept
@@ -59,7 +62,12 @@ class _Cancel(NamedTuple):
     note: str
 
 
-type _Write = _Batch | Signal | Succeed | _Step | _Cancel
+class _Call(NamedTuple):
+    call: StoreCall[object]
+
+
+type _Write = _Batch | Signal | Succeed | _Step | _Cancel | _Call
+_WRITES = (_Batch, Signal, Succeed, _Step, _Cancel, _Call)
 
 
 class StandInStore(HarnessStore):
@@ -69,6 +77,8 @@ class StandInStore(HarnessStore):
         super().__init__(clock=clock)
         self.capabilities = replace(self.capabilities, transactional=replaced.capabilities.transactional)
         self._replaced = replaced
+        self._last_preview: tuple[_Call, StandInStore] | None = None
+        """The last staged call, and the copy of this store on which it was made."""
 
     @cached_property
     def _transactions(self) -> CallerTransactions:
@@ -99,6 +109,12 @@ class StandInStore(HarnessStore):
             isinstance(within, Session) and implements(replaced, JoiningJobStore) and replaced.is_in_database_of(within)
         )
 
+    def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
+        return self._transactions.join_sync(within, partial(self._stage_call, call))
+
+    def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:
+        self._transactions.join_sync(within, _staged_in)[partial(self._in_own_loop, call)] = None
+
     def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
         return self._transactions.join_sync(within, partial(self._stage_cancel, _Cancel(job_id, actor, note)))
 
@@ -114,10 +130,38 @@ class StandInStore(HarnessStore):
     async def committed_step(self, job_id: str, name: str) -> EncodedResult | None:
         return (await self.steps(job_id)).get(name)
 
+    def _stage_call[R](self, call: StoreCall[R], connection: Connection, committer: Committer) -> R:
+        """Make the call on a copy of the store for its answer, and again after the commit for its effect."""
+        writes = _staged_in(connection, committer)
+        preview = self._preview([each for each in writes.values() if isinstance(each, _WRITES)])
+        result = run_at_once(call(preview))
+        staged = _Call(call)
+        writes[partial(self._committed, staged)] = staged
+        self._last_preview = staged, preview
+        return result
+
+    def _preview(self, writes: Sequence[_Write]) -> StandInStore:
+        """Return a copy of this store with the writes of a transaction."""
+        if (last := self._last_preview) is not None and writes and writes[-1] is last[0]:
+            return last[1]
+
+        async def copy_data() -> JobData:
+            return self._data.copy()
+
+        loop = self._other_loop()
+        preview = copy(self)
+        preview._data = self._data.copy() if loop is None else Portal(loop, "the harness").call(copy_data)
+        preview._last_preview = None
+        for write in writes:
+            preview._write(write)
+        return preview
+
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         writes = _staged_in(connection, committer)
         earlier = list(writes.values())
+        if _has_call(earlier):
+            return self._stage_call(lambda store: store.insert(jobs), connection, committer)
         staged = {job.id: job for job in _jobs_of(earlier)}
         for job_id in stored_dependencies(jobs):
             if job_id not in staged and self._data.find(job_id) is None:
@@ -163,6 +207,8 @@ class StandInStore(HarnessStore):
     def _stage_cancel(self, cancel: _Cancel, connection: Connection, committer: Committer) -> CancelResult:
         writes = _staged_in(connection, committer)
         earlier = list(writes.values())
+        if _has_call(earlier):
+            return self._stage_call(lambda store: cancel_now(store, *cancel), connection, committer)
         if self._unfinished(cancel.job_id, earlier) is None:
             return CancelResult.UNKNOWN if self._data.find(cancel.job_id) is None else CancelResult.TOO_LATE
         writes[partial(self._committed, cancel)] = cancel
@@ -172,6 +218,8 @@ class StandInStore(HarnessStore):
 
     def _stage_signal(self, signal: Signal, connection: Connection, committer: Committer) -> bool:
         writes = _staged_in(connection, committer)
+        if _has_call(writes.values()):
+            return self._stage_call(lambda store: store.signal(signal), connection, committer)
         row = self._data.find(signal.job_id)
         state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
         for earlier in writes.values():
@@ -193,12 +241,18 @@ class StandInStore(HarnessStore):
         return True
 
     def _committed(self, write: _Write) -> None:
-        """A commit may happen in any thread."""
-        stay = StoreLoop.of(self).stay
-        if stay is None or is_running_on(stay.ready):
-            self._write(write)
+        self._in_own_loop(partial(self._write, write))
+
+    def _in_own_loop(self, call: Callable[[], None]) -> None:
+        if (loop := self._other_loop()) is None:
+            call()
         else:
-            stay.loop.call_soon_threadsafe(self._write, write)
+            loop.call_soon_threadsafe(call)
+
+    def _other_loop(self) -> AbstractEventLoop | None:
+        """Return the loop of the store if the caller is not in it. A transaction may run in any thread."""
+        stay = StoreLoop.of(self).stay
+        return None if stay is None or is_running_on(stay.ready) else stay.loop
 
     def _write(self, write: _Write) -> None:
         if isinstance(write, _Batch):
@@ -210,12 +264,20 @@ class StandInStore(HarnessStore):
             run_at_once(self.record_step(*write))
         elif isinstance(write, _Cancel):
             run_at_once(cancel_now(self, *write))
+        elif isinstance(write, _Call):
+            with suppress(AcemqError):  # Another change has come first, which a database would have locked out.
+                run_at_once(write.call(self))
         else:
             self._settle(write, self._data.now())
 
 
 def _jobs_of(writes: Iterable[object]) -> Iterator[NewJob]:
     return (job for each in writes if isinstance(each, _Batch) for job in each.jobs)
+
+
+def _has_call(writes: Iterable[object]) -> bool:
+    """Only a copy of the store shows the effect of such a call. A copy for each enqueue would make tests slow."""
+    return any(isinstance(each, _Call) for each in writes)
 
 
 def _has_cancel(job_id: str, writes: Sequence[object]) -> bool:

@@ -1,4 +1,4 @@
-"""Messages that are older than the claims of their queue."""
+"""Messages that are older than the claims of their queue, and claims that have ended."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -9,6 +9,7 @@ from acemq.core.claims.arrivals import source_of
 from acemq.core.envelope import to_millis
 
 REASON = "older than the claims"
+LATE_REASON = "with this id and body was handled over a day earlier"
 
 
 async def purge_old_claim(engine, queue, reader=""):
@@ -21,6 +22,15 @@ async def purge_old_claim(engine, queue, reader=""):
     async with engine.begin() as connection:
         await connection.execute(row, {"ended_at": ended_at, "source": source_of(queue, reader)})
     assert await inbox.purge() == 1
+
+
+async def age_claims(engine, by=timedelta(days=3)):
+    """Let all claims of handled messages be so much older."""
+    aging = "UPDATE acemq_idempotency SET expires_at = expires_at - :age, recorded_at = recorded_at - :age"
+    async with engine.begin() as connection:
+        await connection.execute(
+            text(f"{aging} WHERE token > 0 AND state = 'CONFIRMED'"), {"age": by // timedelta(milliseconds=1)}
+        )
 
 
 def of_six_weeks(id):

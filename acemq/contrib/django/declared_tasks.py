@@ -22,7 +22,7 @@ from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
 from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist, normalize_json
 from acemq.core.retry import RetryPolicy
-from acemq.errors import ConfigurationError, DecodeError, FatalError, JobRefusedError
+from acemq.errors import ConfigurationError, DecodeError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs import ConfiguredTask, JobHandle
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
@@ -32,6 +32,10 @@ from acemq.jobs.tasks.task import warn_of_steps_in_process
 lazy from acemq.contrib.django.project import Project
 
 _OWN_ATOMIC = "use transaction.atomic() in the function instead"
+
+
+class UnstorableArgumentError(EncodeError, TypeError, ValueError):
+    """JSON cannot hold an argument of a task. Django's own backends raise `TypeError` or `ValueError` for that."""
 
 
 class Declared(msgspec.Struct, frozen=True):
@@ -60,7 +64,7 @@ class Declared(msgspec.Struct, frozen=True):
             annotation, _ = annotations.resolve(self.signature.parameters[name].annotation)
             for change in find_changes(name, value, arrived[name], self.task.module_path, annotation):
                 if change.kind == "text":
-                    raise TypeError(
+                    raise UnstorableArgumentError(
                         f"an argument of {self.task.module_path} cannot be stored: {change.text}; "
                         "convert the keys with str(), or pass a list of pairs"
                     )
@@ -189,8 +193,7 @@ class DeclaredTasks:
         try:
             positional, named = as_json([list(args), kwargs])
         except (TypeError, ValueError) as error:
-            kind = TypeError if isinstance(error, TypeError) else ValueError
-            raise kind(
+            raise UnstorableArgumentError(
                 f"an argument of {task.module_path} cannot be stored: {error}; "
                 "pass a value that JSON can hold, such as str(instance.pk) or time.isoformat()"
             ) from None

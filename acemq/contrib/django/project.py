@@ -16,7 +16,7 @@ from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
 from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
-from acemq.jobs.jobs import JobsOptions, runtime_of
+from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 lazy from acemq.contrib.django.eager import run_at_commit
@@ -148,6 +148,8 @@ class Project:
         result = without_loop(work, jobs)
         if store.has_written:
             self.wrote()
+        if workers_of(jobs).schedules.changes:
+            self.store.after_commit_of(database, workers_of(self.jobs).schedules.changed)
         return result
 
     def change[T](self, work: Callable[[Jobs], Awaitable[T]]) -> T:

@@ -2,11 +2,11 @@
 
 import sys
 import threading
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, cast
 
-from django.db import connections
+from django.db import connections, transaction
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq._util.inspection import implements
@@ -21,7 +21,7 @@ from acemq.jobs.stores import (
 )
 from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.stores.deaths import deaths_of
-from acemq.jobs.stores.port import OpenBlock
+from acemq.jobs.stores.port import OpenBlock, StoreCall
 from acemq.jobs.stores.registry import job_store_at, needing_sql
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
@@ -184,9 +184,15 @@ class DjangoJobStore:
         """A session of SQLAlchemy is left to `enqueue_in`, because this store follows the databases of Django."""
         return self.is_in_database and getattr(within, "alias", None) == self.alias
 
-    def cancel_in_sync(self, within: object, job_id: str, actor: Actor, note: str) -> CancelResult:
+    def call_in_sync[R](self, within: object, call: StoreCall[R]) -> R:
         store = RequestStore(self.database, self.capabilities, lambda death: deaths_of(self._store).announce([death]))
-        return run_at_once(store.cancel(job_id, actor, note))
+        return run_at_once(call(cast("JobStore", store)))
+
+    def after_commit_of(self, within: object, call: Callable[[], None]) -> None:
+        transaction.on_commit(call, self.alias)
+
+    def cancel_in_sync(self, within: object, job_id: str, actor: Actor, note: str) -> CancelResult:
+        return self.call_in_sync(within, lambda store: store.cancel(job_id, actor, note))
 
     async def follow_up_cancel(self, job_id: str) -> None:
         """`cancel_in_sync` has left that to Django's `on_commit`."""

@@ -65,6 +65,14 @@ def kind_of(note: bytes) -> bytes:
     return note[:_KIND_BYTES]
 
 
+def is_of_same_body(known: bytes, note: bytes, hashes: PlainHashes | None) -> bool:
+    """Whether a stored fingerprint is a note of the body that has this note. `once` or a lease may have written it."""
+    kind = kind_of(known)
+    if kind not in (BODY, LEASED_BODY):
+        return False
+    return known == kind + note[_KIND_BYTES:] or known in plain_notes(hashes, kind)
+
+
 def is_conflict(given: bytes | None, known: bytes | None, *, is_confirmed: bool) -> bool:
     """Whether a claim with one fingerprint must be refused, because its key has another.
 

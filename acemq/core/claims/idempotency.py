@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol, runtime_checkable
 import msgspec
 
 from acemq._util.inspection import check_plain_function, implements
+from acemq.core.claims.claim_fingerprints import KeyKind
 from acemq.core.claims.keys import kind_of_key, queue_and_id
 from acemq.core.clock import Duration, convert_durations
 from acemq.core.marks import without_marks
@@ -24,6 +25,8 @@ PUT_BACK_AFTER = timedelta(seconds=5)
 """These three defaults are those of fixtures/wire/CONTRACT.md section 13."""
 _UNSET_LEASE = timedelta(seconds=CLAIM_LEASE.total_seconds())
 """Equal to `CLAIM_LEASE`. Its identity tells that the caller has given no lease."""
+UNSET_RETENTION = timedelta(seconds=RETENTION.total_seconds())
+"""Equal to `RETENTION`. Its identity tells that the caller has given no retention."""
 
 
 class IdempotencyClaim(msgspec.Struct, frozen=True):
@@ -94,9 +97,12 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
 
     Default: 5 minutes; for an ordered queue or a stream, 30 s.
     """
-    retention: timedelta = RETENTION
-    """A duplicate that is sent within this time is skipped. In a store other than a database, it must also arrive
-    within it."""
+    retention: timedelta = UNSET_RETENTION
+    """A duplicate that is sent within this time is skipped, and a later one runs. In a store other than a database, it
+    must also arrive within it.
+
+    Default: 24 hours; under the default key, a database then parks a later message with the same id and body.
+    """
     put_back_after: timedelta = PUT_BACK_AFTER
     fingerprint: Callable[[Message[Any]], bytes] | None = None
     """With `body_fingerprint`, the same key with another body is dead-lettered, also under your own `key`.
@@ -138,6 +144,11 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     @staticmethod
     def of(given: IdempotencyStore | Idempotency) -> Idempotency:
         return given if isinstance(given, Idempotency) else Idempotency(store=given)
+
+
+def parks_late_repeats(key_kind: KeyKind, retention: Duration) -> bool:
+    """The claim of a program's own key knows no id or body, and `retention=` says when an id is new work."""
+    return key_kind is KeyKind.DEFAULT and retention is UNSET_RETENTION
 
 
 def with_default_lease(given: Idempotency, lease: timedelta) -> Idempotency:

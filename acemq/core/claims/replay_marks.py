@@ -17,6 +17,8 @@ OTHER_QUEUE = "queue"
 """Another queue or reader has handled its key."""
 TOO_OLD = "age"
 """Its queue has deleted claims that could have counted for it. The detail is the reader of a stream."""
+LATE_REPEAT = "late"
+"""It has the id and body of a claim that had ended when it was sent. The detail is the reader of a stream."""
 CHANGED_RESULT = "result"
 """It is the result of a pipeline's step, and the next step would read another value."""
 
@@ -28,6 +30,7 @@ _REASONS = {
     OTHER_BODY: "a message with this id and another body was handled, so the work may be done",
     OTHER_QUEUE: "another queue or reader has handled this key, so the work may be done",
     TOO_OLD: "it is older than the claims that its queue still has, so the work may be done",
+    LATE_REPEAT: "a message with this id and body was handled over a day earlier, so the work may be done",
     CHANGED_RESULT: "the step would read another value than the step before it has returned",
 }
 _ADVICE = {
@@ -42,6 +45,10 @@ _ADVICE = {
     TOO_OLD: (
         "If the work is done, purge or skip it. Otherwise replay or resume it with force. To let messages wait longer, "
         "raise max_wait of the inbox"
+    ),
+    LATE_REPEAT: (
+        "If it is a repeat, purge it. If it is new work, replay it with force. To decide for all such messages, pass "
+        "retention= to once() or Idempotency(): a repeat is skipped within that time, and runs after it"
     ),
 }
 
@@ -70,8 +77,8 @@ class Doubt(msgspec.Struct, frozen=True):
         return str(uuid.uuid5(_FORCED_IDS, json.dumps([id, self.detail]))) if self.kind == OTHER_BODY else id
 
     def forced_headers(self, forced_at: int) -> dict[str, HeaderValue]:
-        """Return the headers by which the age of a forced message counts from this time. Other doubts have none."""
-        if self.kind != TOO_OLD:
+        """Return the headers by which a message passes the claims that have ended by this time, or were deleted."""
+        if self.kind not in (TOO_OLD, LATE_REPEAT):
             return {}
         return {h.FORCED_AT: forced_at, h.FORCED_FOR: self.detail} if self.detail else {h.FORCED_AT: forced_at}
 

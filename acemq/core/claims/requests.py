@@ -7,6 +7,7 @@ from typing import Any, NamedTuple, Protocol, cast
 import msgspec
 
 from acemq.core.claims.arrivals import MessageArrival
+from acemq.core.claims.claim_fingerprints import PlainHashes
 from acemq.core.claims.idempotency import PUT_BACK_AFTER, IdempotencyClaim, IdempotencyStore
 from acemq.core.claims.identity import Claimant, OnceRefusal
 from acemq.core.claims.keys import LegacyForm, LegacyKey
@@ -19,6 +20,14 @@ class Lookup(NamedTuple):
     parameters: dict[str, object]
 
 
+class RepeatCheck(msgspec.Struct, frozen=True):
+    """The body of a message, by which an ended claim of its id knows it for a late repeat."""
+
+    note: bytes | None
+    """`None`: the body is not known, or the program's own fingerprint stands for it."""
+    plain_hashes: PlainHashes | None
+
+
 class ClaimRequest(msgspec.Struct, frozen=True):
     """The claim of one key, with all that is known of its message."""
 
@@ -28,6 +37,8 @@ class ClaimRequest(msgspec.Struct, frozen=True):
     """`None`: the program claims the key itself, so the claim ends by the clock."""
     claimant: Claimant | None = None
     """`once` gives this, so that the store can tell a duplicate of a refused message from its replay."""
+    repeat_check: RepeatCheck | None = None
+    """Given under the default key and without `retention=`."""
     lookup: Callable[[Any], Lookup | None] | None = None
     """`once` gives this for a handler with a gate. It gets the connection of the claim."""
     mark: tuple[int, int] = (0, 0)
@@ -47,6 +58,10 @@ class OnceClaim(IdempotencyClaim, frozen=True):
     """Whether the `Lookup` of the request was made, and has given NULL."""
     is_sent_again: bool = False
     """Whether the claim has replaced the refusal of an earlier send with this id. A replay does not count."""
+
+
+class LateRepeat(OnceClaim, frozen=True):
+    """The answer for a message with the id and body of a claim that had ended when it was sent. That claim stays."""
 
 
 class TooOld(IdempotencyClaim, frozen=True):

@@ -5,6 +5,7 @@ No text of this file shows a secret: no `repr`, no error, and no error that anot
 
 import os
 import re
+from codecs import BOM_UTF8
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
@@ -42,7 +43,7 @@ class Credentials:
     def file(path: str | os.PathLike[str], *, user: str | None = None) -> CredentialsSource:
         """Read a file at every connect. It contains `user:password`, or with `user=` the password only.
 
-        White space at its end is ignored. If the file cannot be read, a `SecurityError` names it.
+        White space at its end and a byte order mark are ignored. A `SecurityError` names a file that cannot be read.
         """
 
         def from_file() -> Credentials:
@@ -99,7 +100,7 @@ def _variable(name: str) -> str:
 def _text_of(path: str | os.PathLike[str]) -> str:
     try:
         with open(path, "rb") as file:
-            data = file.read()
+            data = file.read().removeprefix(BOM_UTF8)
     except OSError as error:
         raise SecurityError(
             f"credentials file {_name(path)} cannot be read: {error.strerror or error}", setting="credentials"

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Unpack
 
+from acemq._util.builders import needs_await
 from acemq.engine.publishing.destination import MessageAddress
 from acemq.engine.publishing.encoding import Encoder
 from acemq.engine.publishing.options import PublishOptions
@@ -21,6 +22,7 @@ class Publisher[T]:
         # A consumer may read another class than the publisher's, such as one of its subclasses.
         self._declared = DeclaredClasses(payload, only_warns=True)
 
+    @needs_await("outbox.bind_sync(…).send(…)")
     async def publish(
         self, payload: T, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> Receipt:
@@ -28,6 +30,7 @@ class Publisher[T]:
             self._exchange, self._key(routing_key), payload, self._with(options), declared=self._declared
         )
 
+    @needs_await("outbox.bind_sync(…).send_many(…)")
     async def publish_many(
         self, payloads: Iterable[T], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> list[Receipt]:

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import asdict, replace
 
+from acemq._util.builders import needs_await
 from acemq._util.checks import check_count, check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
@@ -70,6 +71,7 @@ class DeadJobs:
         record = await self._runtime.get(job_id)
         return record if record is not None and record.state is JobState.DEAD else None
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def edit(
         self,
         job_id: str,
@@ -91,8 +93,12 @@ class DeadJobs:
         actor = actor_of(by)
         edit = JobEdit(id=check_id(job_id), revision=check_count("revision", revision), note=check_note(note))
         edit = await with_arguments(self._runtime, edit, arguments, unchecked=unchecked)
-        return readable(await self._runtime.store.edit_dead(edit, actor), self._runtime.tasks)
+        store = await self._runtime.joined_for_change("edits a job")
+        record = await store.edit_dead(edit, actor)
+        self._runtime.note_changed([job_id])
+        return readable(record, self._runtime.tasks)
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue(
         self,
         job_id: str,
@@ -116,7 +122,7 @@ class DeadJobs:
         actor = actor_of(by)
         if (repeat := await self._plan_repeat(job_id, repeat_step)) is None:
             return Acted(skipped={"gone": 1})
-        return await self._runtime.store.requeue([job_id], replace(how, repair=repeat.repair()), actor)
+        return await self._requeue([job_id], replace(how, repair=repeat.repair()), actor)
 
     async def steps_after(self, job_id: str, step: str | Sequence[str]) -> list[TimelineEntry]:
         """Return the steps and waits that have followed a failed step of a dead job, without their results.
@@ -134,6 +140,7 @@ class DeadJobs:
             return None
         return StepRepeat(job, await self._runtime.store.steps(job_id), names, self._runtime)
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue_many(
         self,
         ids: Sequence[str],
@@ -149,9 +156,9 @@ class DeadJobs:
         `per_second` spreads their due times.
         """
         how = check_requeue(inspected, delay, priority, per_second)
-        checked = check_ids(ids), how, actor_of(by)
-        return await (await self._runtime.opened()).requeue(*checked)
+        return await self._requeue(check_ids(ids), how, actor_of(by))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue_matching(
         self,
         match: JobFilter,
@@ -177,9 +184,10 @@ class DeadJobs:
         how = check_requeue(inspected, delay, priority, per_second)
         store = await self._runtime.opened()
         found, cancelled = await jobs_to_requeue(store, match, sys.maxsize)
-        acted = await _requeue_in_order(store, found, how, actor)
+        acted = await self._requeue_in_order(found, how, actor)
         return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(cancelled=cancelled)))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue_fault(
         self,
         fault: str,
@@ -203,13 +211,36 @@ class DeadJobs:
         store = await self._runtime.opened()
         found = await newest_jobs(store, Place.DEAD, match, most)
         skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
-        acted = await _requeue_in_order(store, found, how, actor)
+        acted = await self._requeue_in_order(found, how, actor)
         return replace(acted, skipped=dict(skipped + Counter(acted.skipped)))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
-        checked = check_ids(what), actor_of(by)
-        return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
+        ids = check_ids(what)
+        actor = actor_of(by)
+        store = await self._runtime.joined_for_change("deletes a job")
+        acted = await store.purge(Place.DEAD, ids, actor)
+        self._runtime.note_changed(ids if acted.affected else ())
+        return acted
+
+    async def _requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
+        store = await self._runtime.joined_for_change("requeues a job")
+        acted = await store.requeue(ids, how, actor)
+        self._runtime.note_changed(ids if acted.affected else ())
+        return acted
+
+    async def _requeue_in_order(self, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:
+        """All ids were read before, so a job that fails again meanwhile is not requeued twice."""
+        ids = [id for _, id in sorted(found)]
+        total = Acted()
+        for start in range(0, len(ids), JOBS_PER_TRANSACTION):
+            acted = await self._requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
+            skipped = Counter(total.skipped) + Counter(acted.skipped)
+            total = Acted(
+                affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
+            )
+        return total
 
 
 def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:
@@ -217,19 +248,6 @@ def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:
     given = {name: "…" if name in _PERSONAL_FIELDS else value for name, value in asdict(match).items() if value}
     parts = [f"{name}{'~' if name == 'error' else '='}{value}" for name, value in given.items()]
     return replace(actor, request=actor.request or cut(" and ".join((*parts, *further)), NOTE_LIMIT) or None)
-
-
-async def _requeue_in_order(store: JobStore, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:
-    """All ids were read before, so a job that fails again meanwhile is not requeued twice."""
-    ids = [id for _, id in sorted(found)]
-    total = Acted()
-    for start in range(0, len(ids), JOBS_PER_TRANSACTION):
-        acted = await store.requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
-        skipped = Counter(total.skipped) + Counter(acted.skipped)
-        total = Acted(
-            affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
-        )
-    return total
 
 
 async def cancelled_among(store: JobStore, match: JobFilter, jobs: Sequence[JobRecord]) -> set[str]:

@@ -7,6 +7,7 @@ from functools import partial
 
 import msgspec
 
+from acemq._util.builders import needs_await
 from acemq._util.checks import check_count
 from acemq.core.clock import Duration, optional_duration
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError, UnknownQueueError
@@ -23,7 +24,10 @@ MAX_STARTS_OF_QUEUE = 1_000_000
 
 
 class Queues:
-    """`Jobs.queues`. A change raises `UnknownQueueError` unless a job, a worker or one of these tasks has the queue."""
+    """`Jobs.queues`. A change raises `UnknownQueueError` unless a job, a worker or one of these tasks has the queue.
+
+    A change takes effect at once, also under `once`, so that a handler can pause a queue and then fail.
+    """
 
     def __init__(self, runtime: JobRuntime) -> None:
         self._runtime = runtime
@@ -32,16 +36,19 @@ class Queues:
         """Return each queue with its counts, its oldest due job, its pause and its cap."""
         return await (await self._runtime.opened()).queues()
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def pause(self, name: str, *, by: str | Actor, note: str = "") -> bool:
         """Start no more jobs of the queue, while running ones continue. Returns `False` if it was paused already."""
         checked = check_job_name("queue", name), actor_of(by), check_note(note)
         return await self._change(name, partial((await self._runtime.opened()).pause, *checked))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def resume(self, name: str, *, by: str | Actor) -> bool:
         """End a pause. Returns `False` if the queue was not paused."""
         checked = check_job_name("queue", name), actor_of(by)
         return await self._change(name, partial((await self._runtime.opened()).resume, *checked))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def cap(self, name: str, most: int | None, *, revision: int | None = None, by: str | Actor = "code") -> int:
         """Let all workers together run at most so many jobs of the queue. `None` removes the cap.
 
@@ -59,6 +66,7 @@ class Queues:
             return await self._change(name, partial(_set_cap, store, name, most, actor))
         return await self._change(name, partial(store.cap, name, most, revision, actor))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def cap_groups(self, name: str, most: int | None, *, by: str | Actor = "code") -> bool:
         """Let all workers together run at most so many jobs of each group of the queue. `None` removes the cap.
 
@@ -78,6 +86,7 @@ class Queues:
         store = await self._runtime.opened()
         return await store.groups(name, most)
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
 
@@ -88,6 +97,7 @@ class Queues:
             check_count("starts", rate.starts, most=MAX_STARTS_OF_QUEUE)
         return await self._change(name, partial((await self._runtime.opened()).limit, *checked))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def keep(self, name: str, *, done: Duration | None, dead: Duration | None, by: str | Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.
 
@@ -139,6 +149,7 @@ class Breakers:
         """Return the breakers that have counted a run, or that an operator has changed."""
         return await (await self._runtime.opened()).breakers()
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def open(self, task: str, *, by: str | Actor) -> BreakerState:
         """Hold the jobs of a task until `close()`. They lose no attempt. The task needs no `breaker=` for this."""
         name = check_job_name("task", task)
@@ -148,6 +159,7 @@ class Breakers:
             await follow_operators(self._runtime.store, [(name, *others)])
         return state
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def close(self, task: str, *, by: str | Actor) -> BreakerState:
         """Let the jobs of a task run again, whether failures or an operator opened its breaker."""
         name = check_job_name("task", task)
@@ -169,13 +181,13 @@ async def with_arguments(
     """Return the edit with new arguments, which are checked against the task of its job."""
     if not isinstance(arguments, Mapping):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise ConfigurationError(f"arguments= must be a dict by parameter name, not {type(arguments).__name__}")
-    store = await runtime.opened()
+    store = await runtime.joined_if_changed(edit.id)
     record = await store.get(edit.id)
     if record is None:
         raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
     payload, content_type = encode_edit(record, arguments, runtime.tasks.get(record.task), unchecked=unchecked)
     size = len("".join((payload, *record.headers, *record.headers.values())).encode())
-    if size > (most := min(runtime.limits.payload, store.capabilities.max_payload)):
+    if size > (most := min(runtime.limits.payload, runtime.store.capabilities.max_payload)):
         rule = f"has {size:,} bytes with its headers, and may have {most:,}; use a claim check"
         raise JobRefusedError("payload", record.task, rule)
     return msgspec.structs.replace(edit, payload=payload, content_type=content_type)

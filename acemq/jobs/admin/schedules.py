@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
+from acemq._util.builders import needs_await
 from acemq._util.checks import check_count, check_kind, check_switch
 from acemq.core.clock import Duration
 from acemq.errors import (
@@ -30,7 +31,10 @@ from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Over
 
 
 class Schedules:
-    """`Jobs.schedules`. The first worker that starts with a declaration stores the schedule."""
+    """`Jobs.schedules`. The first worker that starts with a declaration stores the schedule.
+
+    Under `once`, all calls join the transaction. The reads do so too, as they would otherwise miss its writes.
+    """
 
     def __init__(self, runtime: JobRuntime, declared: DeclaredSchedules) -> None:
         self._runtime, self._declared = runtime, declared
@@ -40,13 +44,14 @@ class Schedules:
         if after is not None:
             check_job_name("after", after)
         check_count("most", most, most=PAGE_LIMIT)
-        records = await (await self._runtime.opened()).schedules(after, most, self._declared.node)
+        records = await (await self._runtime.joined()).schedules(after, most, self._declared.node)
         return [self._redacted(record) for record in records]
 
     async def get(self, name: str) -> ScheduleRecord:
         """Return a schedule. Raises `UnknownScheduleError`."""
         return self._redacted(await self._stored(name))
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def save(
         self,
         name: str,
@@ -82,7 +87,7 @@ class Schedules:
         record = check_schedule(record, window=window, tolerance=tolerance)
         actor = actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
-        store = await self._runtime.opened()
+        store = await self._runtime.joined_for_change("saves a schedule")
         now = await store.now()
         record = replace(record, edited_by=actor.by, edited_at=now)
         refused = 0
@@ -99,10 +104,11 @@ class Schedules:
             if change.record.revision == refused:  # the snapshot of a caller's transaction lacks the newer one
                 raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
             if await store.save_schedule(change):
-                self._declared.changed()
+                await self._wake_workers()
                 return self._redacted(change.record)
             refused = change.record.revision
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def edit(
         self,
         name: str,
@@ -118,8 +124,8 @@ class Schedules:
     ) -> ScheduleRecord:
         """Change a schedule until a program declares a higher version of it. Existing jobs stay as they are.
 
-        If you enable the schedule, or change its expression or zone, it starts at its next due time from now. Raises
-        `StaleRevisionError` if the schedule has changed since `revision`.
+        If you enable the schedule, it starts at its next due time from now. Another expression or zone counts from
+        the first overdue time, or else from now. Raises `StaleRevisionError` if it has changed since `revision`.
         """
         given = {
             "cron": cron,
@@ -135,25 +141,29 @@ class Schedules:
         check_count("revision", revision)
         actor = actor_of(by)
         old = await self._stored(name)
-        now = await self._runtime.store.now()
+        store = await self._runtime.joined_for_change("edits a schedule")
+        now = await store.now()
         check_readable(old)
         new = check_schedule(replace(old, **changed, edited_by=actor.by, edited_at=now))
         if cron is not None or zone is not None:
             check_comes_due(new, now)
         detail = "; ".join(f"{option}: {getattr(old, option)} → {value}" for option, value in changed.items())
         change = replace(edit_of(old, new, now), actor=actor, detail=detail)
-        if old.revision != revision or not await self._runtime.store.save_schedule(change):
+        if old.revision != revision or not await store.save_schedule(change):
             raise await self._stale(name, revision)
-        self._declared.changed()
+        await self._wake_workers()
         return await self.get(name)
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def remove(self, name: str, *, revision: int, by: str | Actor) -> None:
         """Delete a schedule. Its jobs and occurrences stay. The next worker that declares it stores it anew."""
         checked = check_job_name("schedule", name), check_count("revision", revision), actor_of(by)
-        if not await (await self._runtime.opened()).remove_schedule(*checked):
+        store = await self._runtime.joined_for_change("removes a schedule")
+        if not await store.remove_schedule(*checked):
             raise await self._stale(name, revision)
-        self._declared.changed()
+        await self._wake_workers()
 
+    @needs_await("BlockingJobs(jobs).run(…)")
     async def trigger(
         self,
         name: str,
@@ -182,7 +192,7 @@ class Schedules:
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
         actor = actor_of(by)
         record = await self._stored(name)
-        store = self._runtime.store
+        store = await self._runtime.joined_for_change("triggers a schedule")
         check_readable(record)
         if record.call.task not in self._runtime.tasks and not unchecked:
             raise UnknownTaskError(record.call.task)
@@ -212,6 +222,7 @@ class Schedules:
                 await pass_made_up(store, name, target)
         except StoreUnavailableError as error:
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=[job.id]) from error
+        self._runtime.note_changed([job.id])
         self._runtime.telemetry.enqueued(job.queue, job.task, is_new=True)
         return JobHandle(self._runtime, job.id, job.task, job.queue, was_new=True)
 
@@ -222,7 +233,7 @@ class Schedules:
             check_instant("after.at", after.at)
             check_text("after.id", after.id, KEY_LIMIT)
         checked = check_job_name("schedule", name), after, check_count("most", most, most=PAGE_LIMIT)
-        return await (await self._runtime.opened()).occurrences(*checked)
+        return await (await self._runtime.joined()).occurrences(*checked)
 
     def next(self, record: ScheduleRecord, count: int = 5, *, after: datetime | None = None) -> list[datetime]:
         """Return at most 200 due times to come, in UTC, also of a disabled schedule. Default of `after`: now."""
@@ -233,9 +244,12 @@ class Schedules:
             times.append(due)
         return times[1:]
 
+    async def _wake_workers(self) -> None:
+        await self._runtime.after_commit(self._declared.changed)
+
     async def _stored(self, name: str) -> ScheduleRecord:
         check_job_name("schedule", name)
-        record = await (await self._runtime.opened()).schedule(name, self._declared.node)
+        record = await (await self._runtime.joined()).schedule(name, self._declared.node)
         if record is None:
             raise UnknownScheduleError(name)
         return record

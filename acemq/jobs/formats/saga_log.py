@@ -18,7 +18,7 @@ SAGA_STEP_NAME_LIMIT = 90
 type SagaStepState = Literal["done", "failed", "stopped", "undone", "unresolved"]
 """`stopped`: a cancel or the saga's timeout came before the step had succeeded.
 
-`unresolved`: its undo has failed, or it has failed itself and may have had its effect.
+`unresolved`: its undo has failed, or it may have had its effect and has no stored result.
 """
 
 BEGAN_STEP = "0. began"

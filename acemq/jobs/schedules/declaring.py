@@ -1,14 +1,17 @@
 """The schedules that a program declares, and how they replace those in the store."""
 
+import asyncio
 import logging
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 import msgspec
 from msgspec.structs import replace
 
+from acemq._util.aio import is_running_on
 from acemq._util.checks import check_count, check_kind
 from acemq._util.deferred import is_deferred
 from acemq.core.clock import Duration, InterruptibleSleep
@@ -23,7 +26,7 @@ from acemq.errors import (
 from acemq.jobs.cron import Cron
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER, VERSION_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
-from acemq.jobs.schedules.planning import cron_of, shared_occurrences
+from acemq.jobs.schedules.planning import cron_of, unrecorded_times
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
 from acemq.jobs.tasks.enqueueing import check_cost
@@ -53,8 +56,8 @@ class DeclaredSchedules:
         self.records: dict[str, ScheduleRecord] = {}
         self.changes = 0
         """Number of this program's declarations and edits."""
-        self.pauses: WeakSet[InterruptibleSleep] = WeakSet()
-        """The pauses of its tickers, which a change ends."""
+        self.pauses: WeakKeyDictionary[InterruptibleSleep, asyncio.AbstractEventLoop] = WeakKeyDictionary()
+        """The pauses of its tickers, which a change ends, each with its event loop."""
         self.stalled: dict[str, tuple[int, str]] = {}
         """Revision and reason of each schedule that a ticker has reported as stalled, until its next tick."""
         self._outdated: set[str] = set()
@@ -83,10 +86,14 @@ class DeclaredSchedules:
         self.changed()
 
     def changed(self) -> None:
-        """Have the workers of this program read the schedules at once."""
+        """Have the workers of this program read the schedules at once. Any thread may call this."""
         self.changes += 1
-        for pause in self.pauses:
-            pause.end()
+        for pause, loop in self.pauses.copy().items():
+            if is_running_on(loop):
+                pause.end()
+            else:
+                with suppress(RuntimeError):  # The loop is closed.
+                    loop.call_soon_threadsafe(pause.end)
 
     async def apply(self, declared: ScheduleRecord, change: ScheduleChange | None) -> None:
         """Save the change for a declaration. If another program was faster, compare with what that has stored."""
@@ -223,10 +230,10 @@ def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange
 
 
 def edit_of(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> ScheduleChange:
-    """Like `change_of`, but other times also keep each overdue occurrence that both versions have."""
+    """Like `change_of`, but other times count from the first overdue time of the old version, if it has one."""
     change = change_of(old, new)
     if change.restart and old.enabled and new.enabled and old.scope == new.scope:
-        return replace(change, kept_times=shared_occurrences(old, new, now))
+        return replace(change, kept_times=unrecorded_times(old, now))
     return change
 
 

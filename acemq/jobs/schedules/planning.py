@@ -19,11 +19,10 @@ MAX_TICK_INTERVAL = timedelta(days=1)
 """A tick without an occurrence shows the retention that a node still exists."""
 OVERDUE_AFTER = timedelta(seconds=60)
 NO_WORKER_DECLARES = "no running worker declares it; import its module in a worker's program, or remove it"
-_SHARED_SEARCH_SPAN = timedelta(days=32)
-_SHARED_SEARCH_STEPS = 2_000
-"""Limits of the search for the occurrences that two expressions share."""
+_MAX_KEPT_TIMES = 2_000
+_KEPT_SPAN_OF_NODES = timedelta(days=32)
 _TIME_TO_SAVE = timedelta(minutes=1)
-"""An occurrence can come due between that search and the save of the change."""
+"""An occurrence can come due between the plan of a change and its save."""
 _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 
@@ -75,25 +74,19 @@ def overdue_since(record: ScheduleRecord, now: datetime) -> datetime | None:
     return oldest if record.enabled and now - oldest > OVERDUE_AFTER else None
 
 
-def shared_occurrences(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> tuple[datetime, ...]:
-    """Return the occurrences of both schedules that are recent enough to get a job, the oldest first."""
+def unrecorded_times(record: ScheduleRecord, now: datetime) -> tuple[datetime, ...]:
+    """Return the due times that a scope may not have recorded yet, the oldest first."""
     try:
-        one, other = cron_of(old), cron_of(new)
-    except ScheduleError:  # The change may mend an expression that cannot be read.
+        cron = cron_of(record)
+    except ScheduleError:  # A change may mend an expression that cannot be read.
         return ()
-    since = now - min(max(new.window, new.tolerance), _SHARED_SEARCH_SPAN) - _MICROSECOND
+    since = record.checked_until or now
     until = now + _TIME_TO_SAVE
-    found = list[datetime]()
-    for _ in range(_SHARED_SEARCH_STEPS):
-        of_one = one.last(since, until)
-        of_other = of_one and other.last(since, of_one)
-        if of_other is None:
-            break
-        until = of_other
-        if of_other == of_one:
-            found.append(of_other)
-            until -= _MICROSECOND
-    return tuple(reversed(found))
+    if record.scope is Scope.NODE:  # The record does not tell how far the other nodes have come.
+        since = now - _KEPT_SPAN_OF_NODES
+        while cron.count(since, until) > _MAX_KEPT_TIMES:
+            since += (until - since) / 2
+    return tuple(islice(cron.between(since, until), _MAX_KEPT_TIMES))
 
 
 def occurrence_id(name: str, at: datetime, scope: str) -> str:

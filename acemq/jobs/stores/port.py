@@ -11,7 +11,7 @@ A store has all of `JobStore`, or `Jobs` refuses it. The other protocols are for
 `acemq.testing.conformance.JobStoreConformance` checks a store.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from typing import Any, Protocol, runtime_checkable
@@ -416,11 +416,25 @@ class TransactionalSteps(Protocol):
         ...
 
 
+type StoreCall[R] = Callable[[JobStore], Coroutine[Any, Any, R]]
+
+
 class JoiningJobStore(Protocol):
     """Optional methods of a `TransactionalJobWriter`. With them, the calls of any function under `once` join it."""
 
     def is_in_database_of(self, within: object) -> bool:
         """Whether a synchronous session, or Django's connection, has the address of the store. It runs no query."""
+        ...
+
+    def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
+        """Give `call` a store whose methods never suspend, and read and write in the transaction.
+
+        It needs the methods of schedules and of dead jobs, and `now`, `get`, `audit` and `edit`.
+        """
+        ...
+
+    def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:
+        """Make a call, in any thread, once workers can read what the transaction has written so far."""
         ...
 
     def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:

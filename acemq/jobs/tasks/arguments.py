@@ -20,6 +20,7 @@ from acemq.core.message import callable_name
 from acemq.engine.consuming import wrapper_of
 from acemq.engine.dependencies import Injection, dependencies_among, is_success
 from acemq.errors import (
+    ChangedArgumentError,
     ConfigurationError,
     DecodeError,
     EncodeError,
@@ -116,7 +117,7 @@ class Arguments:
                 if severe := next((change for change in changes if change.kind != "changed"), None):
                     advice = _ADVICE.get(severe.kind, "convert the value, or correct the annotation")
                     rule = f"do not fit task {self._task!r}: {severe.text}; {advice}"
-                    raise JobRefusedError("arguments", list(arguments), rule)
+                    raise ChangedArgumentError("arguments", list(arguments), rule)
                 warn_of_changes(f"the {type(value).__name__} for task {self._task!r}", changes)
         return to_stored(body, content_type)
 

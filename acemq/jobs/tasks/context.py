@@ -16,6 +16,7 @@ lazy from sqlalchemy import Connection
 lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 lazy from sqlalchemy.orm import Session
 
+from acemq._util.builders import needs_await
 from acemq._util.checks import check_kind
 from acemq._util.inspection import is_async, signature_of
 from acemq.core.clock import Duration
@@ -279,6 +280,7 @@ class JobContext:
     async def step[*Ts, T](self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
     @overload
     async def step[**P, T](self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    @needs_await("step_sync(…)")
     async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
         """Make a call, and record its result. A later run of this job gets that result without the call.
 
@@ -315,6 +317,7 @@ class JobContext:
             retry = _take_policy(call, kwargs)
             return self._run.steps.run_sync(name, partial(call, *args, **kwargs), retry)
 
+    @needs_await("sleep_sync(…)")
     async def sleep(self, name: str, duration: Duration) -> None:
         """Suspend the job for a time, at most ten years. It holds no worker meanwhile, and uses no attempt.
 
@@ -333,6 +336,7 @@ class JobContext:
     async def wait_for(
         self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> Any: ...
+    @needs_await("wait_for_sync(…)")
     async def wait_for(
         self, name: str, kind: object, /, *, signal: str | None = None, timeout: Duration | None = None
     ) -> Any:
@@ -346,6 +350,7 @@ class JobContext:
         _, value = await self._run.steps.wait(_wait_for_one(name, kind, signal, timeout))
         return value
 
+    @needs_await("wait_for_any_sync(…)")
     async def wait_for_any(
         self, name: str, signals: Mapping[str, object], /, *, timeout: Duration | None = None
     ) -> tuple[str, Any]:
@@ -370,6 +375,7 @@ class JobContext:
     async def wait_for_jobs[T](
         self, name: str, handles: _Handles[T], /, *, timeout: Duration | None = None, return_exceptions: bool
     ) -> list[T | JobFailedError]: ...
+    @needs_await("wait_for_jobs_sync(…)")
     async def wait_for_jobs(
         self, name: str, handles: _Handles[Any], /, *, timeout: Duration | None = None, return_exceptions: bool = False
     ) -> list[Any]:
@@ -439,6 +445,7 @@ class JobContext:
             raise LookupError("no step runs here; read step_key inside the function that step() calls")
         return f"{self.id}/{name}"
 
+    @needs_await("finish_in_sync(…)")
     async def finish_in(self, within: AsyncSession | AsyncConnection, *, result: object = UNSET) -> None:
         """Record the job as succeeded in your own transaction, so that its work and its end commit together.
 

@@ -87,7 +87,7 @@ class JobHandle[R = Any]:
 
         Within a job, it raises `FatalError` for an unfinished job that the same worker could run, because waiting jobs
         could leave that worker no room for it. Use `JobContext.wait_for_jobs` there. Under `once`, it raises
-        `FatalError` for a job that the same transaction has enqueued, signalled or cancelled.
+        `FatalError` for a job that the same transaction has enqueued or changed.
         """
         async with self._waiting(timeout):
             return await self._poll(self._read_if_ended)
@@ -143,7 +143,7 @@ class JobHandle[R = Any]:
         seconds = None if timeout is None else check_duration("timeout", timeout).total_seconds()
         if (joined := self._runtime.transaction_to_join()) and joined.is_open and self.id in joined.changed_jobs:
             raise FatalError(
-                f"{joined.name!r} waits for job {self.id}, which it has enqueued, signalled or cancelled under once(). "
+                f"{joined.name!r} waits for job {self.id}, which it has enqueued or changed under once(). "
                 "That takes effect only with its commit, so the wait would not end. Continue in a job with "
                 "after=[handle], and after a cancel with after_end=True"
             )

@@ -3,10 +3,11 @@
 import asyncio
 import inspect
 import logging
-from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator, Iterable
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
+from operator import methodcaller
 from typing import Any, cast
 from weakref import WeakSet
 
@@ -14,6 +15,7 @@ from acemq._util.aio import Portal, is_running_on
 from acemq._util.aio.forks import after_fork
 from acemq._util.aio.greenlets import expecting_real_threads
 from acemq._util.aio.no_loop import run_at_once
+from acemq._util.aio.portal import is_in_a_loop
 from acemq._util.checks import check_kind
 from acemq._util.inspection import implements
 from acemq.codec import Codecs
@@ -142,8 +144,23 @@ class JobRuntime:
 
     def call_from_thread[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Run `work` in the event loop that holds the store, or in the background, and wait for it."""
+        with self._portal() as portal:
+            return portal.call(work)
+
+    @contextmanager
+    def _portal(self) -> Generator[Portal]:
         with expecting_real_threads(), self.store_loop.loop_for_thread() as loop:
-            return Portal(loop, f"the job store {self.store.name}").call(work)
+            yield Portal(loop, f"the job store {self.store.name}")
+
+    def run_from_thread[T](self, work: Callable[[], Awaitable[T]]) -> T:
+        """Like `call_from_thread`, for work that may make any call, and so may join the transaction of `once`."""
+        joined = self.transaction_to_join()
+        if joined is not None and joined.is_open and joined.loop is not None:
+            return _call_in_loop_of(joined, joined.loop, work)
+        if joined is None or not joined.is_usable:
+            return self.call_from_thread(work)
+        with self._portal() as portal:
+            return joined.lend(portal, work)
 
     def write_from_thread[T](self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Under `once`, the call runs where the transaction is: in this thread, or in the loop of its function."""
@@ -151,8 +168,7 @@ class JobRuntime:
             return self.call_from_thread(work)
         if joined.loop is None:
             return run_at_once(work())
-        with expecting_real_threads():
-            return Portal(joined.loop, f"the transaction of {joined.name!r}").call(work)
+        return _call_in_loop_of(joined, joined.loop, work)
 
     def use_directly(self, store: JobStore) -> None:
         """Call a store that never waits and needs no opening, so that the calls need no event loop."""
@@ -174,6 +190,41 @@ class JobRuntime:
         if transaction.is_open and implements(store, JoiningJobStore) and store.is_in_database_of(transaction.within):
             return transaction
         return None
+
+    def _usable_transaction(self) -> RunTransaction | None:
+        joined = self.transaction_to_join()
+        can_join = joined is not None and joined.is_usable and implements(self.store_loop.store, JoiningJobStore)
+        return joined if can_join else None
+
+    async def joined(self) -> JobStore:
+        """Return the store, whose calls join the caller's `once` if they can. Those of another thread stand alone."""
+        if (joined := self._usable_transaction()) is None:
+            return await self.opened()
+        return cast("JobStore", _StoreInTransaction(cast("JoiningJobStore", self.store_loop.store), joined))
+
+    async def joined_for_change(self, what: str) -> JobStore:
+        """Like `joined`, and tell `once` if its rollback cannot undo the change, such as "edits a job"."""
+        if (watcher := self.watcher) is not None and self.transaction_to_join() is None:
+            watcher.before_change(what)
+        return await self.joined()
+
+    async def joined_if_changed(self, job_id: str) -> JobStore:
+        """Return the store for reading a job. The snapshot of a transaction could lack the changes of others."""
+        joined = self._usable_transaction()
+        return await (self.joined() if joined is not None and job_id in joined.changed_jobs else self.opened())
+
+    def note_changed(self, ids: Iterable[str]) -> None:
+        """Note jobs that a call of the `joined` store has changed."""
+        if (joined := self._usable_transaction()) is not None:
+            joined.changed_jobs.update(ids)
+
+    async def after_commit(self, call: Callable[[], None]) -> None:
+        """Make a call once the changes of the `joined` store are committed, which may be now."""
+        if (joined := self._usable_transaction()) is None:
+            call()
+        else:
+            store = cast("JoiningJobStore", self.store_loop.store)
+            await joined.write(lambda within: store.after_commit_of(within, call))
 
     def store_for_worker(self) -> JobStore:
         """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.
@@ -251,7 +302,7 @@ class JobRuntime:
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)
-        record = await (await self.opened()).get(job_id)
+        record = await (await self.joined_if_changed(job_id)).get(job_id)
         return None if record is None else readable(record, self.tasks)
 
     async def cancel(self, job_id: str, by: str | Actor, note: str, *, children: bool) -> CancelResult:
@@ -268,7 +319,7 @@ class JobRuntime:
                 await self._cancel_children_in(joined, *checked)
             return result
         if (watcher := self.watcher) is not None:
-            watcher.before_cancel()
+            watcher.before_change("cancels a job")
         result = await cancel_now(await self.opened(), *checked)
         if children and (jobs := await self._jobs_for_children(*checked)):
             await try_again(partial(self.store.insert, jobs, repeated=True), self.clock)
@@ -281,7 +332,7 @@ class JobRuntime:
     async def _cancel_children_in(self, joined: RunTransaction, job_id: str, actor: Actor, note: str) -> None:
         """The read misses a job that this transaction has enqueued, but such a job has no children."""
         read = partial(self._jobs_for_children, job_id, actor, note)
-        if jobs := self.call_from_thread(read) if joined.loop is None else await read():
+        if jobs := await read() if is_in_a_loop() else self.call_from_thread(read):
             writer = cast("TransactionalJobWriter", self.store_loop.store)
             await joined.write(lambda within: writer.insert_in_sync(within, jobs))
 
@@ -338,6 +389,26 @@ class _StoreInAnyLoop:
 
         setattr(self, name, call)
         return call
+
+
+class _StoreInTransaction:
+    """Has the methods of a store, and makes each call in the transaction of a function under `once`."""
+
+    def __init__(self, store: JoiningJobStore, transaction: RunTransaction) -> None:
+        self._store = store
+        self._transaction = transaction
+
+    def __getattr__(self, name: str) -> object:
+        async def call(*args: object) -> object:
+            of_store = methodcaller(name, *args)
+            return await self._transaction.write(lambda within: self._store.call_in_sync(within, of_store))
+
+        return call
+
+
+def _call_in_loop_of[T](joined: RunTransaction, loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]]) -> T:
+    with expecting_real_threads():
+        return Portal(loop, f"the transaction of {joined.name!r}").call(work)
 
 
 async def _nothing() -> None: ...

@@ -11,7 +11,7 @@ from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import BODY, KeyKind
 from acemq.core.claims.identity import Claimant
 from acemq.core.claims.keys import KeyFunction, key_forms
-from acemq.core.claims.requests import ClaimRequest
+from acemq.core.claims.requests import ClaimRequest, RepeatCheck
 from acemq.core.envelope import inherited_id, message_id_in
 from acemq.core.message import Message
 from acemq.engine.telemetry import text_of
@@ -25,6 +25,7 @@ class MessageKeys(msgspec.Struct, frozen=True):
     kind: KeyKind
     inherits_id: bool = False
     """Whether the key is `queue_and_inherited_id`. The duplicates of a refused input are then refused, too."""
+    parks_late_repeats: bool = False
     run_key: RunKeyFunction | None = None
     """Gives a second key to the message of a pipeline's run, if its id may have changed on the way."""
 
@@ -41,10 +42,11 @@ class MessageKeys(msgspec.Struct, frozen=True):
         except Exception as error:  # a later attempt would fail in the same way
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
         arrival, claimant = MessageArrival.of(message, self.kind), self._claimant_for(message)
-        request = ClaimRequest(key, legacy, arrival, claimant)
+        check = RepeatCheck(claimant.note, claimant.plain_hashes) if self.parks_late_repeats else None
+        request = ClaimRequest(key, legacy, arrival, claimant, check)
         if run_key is None:
             return [request]
-        return [ClaimRequest(run_key, None, arrival, replace(claimant, id=run_key)), request]
+        return [ClaimRequest(run_key, None, arrival, replace(claimant, id=run_key), check), request]
 
     def _claimant_for(self, message: Message[Any]) -> Claimant:
         delivery = message.delivery

@@ -157,20 +157,18 @@ class OtherSessions:
     def before_signal(self, *, can_join: bool, has_id: bool) -> None:
         if not self._is_handler_running:
             return
-        reason = self._outlasts_rollback("signals")
+        reason = self._outlasts_rollback("signals a job")
         if has_id or not can_join:
             _warn_once(f"{reason}. {_SAME_ENGINE}. {_OTHERWISE}")
         else:
             self._refuse_call(f"{reason}. {_SAME_ENGINE}, or use id= for a job in another database")
 
-    def before_cancel(self) -> None:
+    def before_change(self, what: str) -> None:
         if self._is_handler_running:
-            _warn_once(f"{self._outlasts_rollback('cancels')}. {_SAME_ENGINE}. {_OTHERWISE}")
+            _warn_once(f"{self._outlasts_rollback(what)}. {_SAME_ENGINE}. {_OTHERWISE}")
 
-    def _outlasts_rollback(self, verb: str) -> str:
-        return (
-            f"handler {self._handler!r} {verb} a job outside of the transaction of once(), so no rollback undoes that"
-        )
+    def _outlasts_rollback(self, what: str) -> str:
+        return f"handler {self._handler!r} {what} outside of the transaction of once(), so no rollback undoes that"
 
     def before_django_enqueue(self, task: str, database: object, *, has_key: bool) -> None:
         if self._is_handler_running and not has_key and database is not self.owner:

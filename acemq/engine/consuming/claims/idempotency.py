@@ -19,10 +19,16 @@ from acemq.codec.opaque import note_for
 from acemq.core.ack import Ack, Verdict
 from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import LEASED_BODY, KeyKind, doubt_about, plain_notes
-from acemq.core.claims.idempotency import MAX_STORE_CALL_SECONDS, Fingerprint, Idempotency, IdempotencyClaim
+from acemq.core.claims.idempotency import (
+    MAX_STORE_CALL_SECONDS,
+    Fingerprint,
+    Idempotency,
+    IdempotencyClaim,
+    parks_late_repeats,
+)
 from acemq.core.claims.keys import key_forms, kind_of_key
-from acemq.core.claims.replay_marks import TOO_OLD, Doubt
-from acemq.core.claims.requests import ClaimRequest, TooOld, claim_in
+from acemq.core.claims.replay_marks import LATE_REPEAT, TOO_OLD, Doubt
+from acemq.core.claims.requests import ClaimRequest, LateRepeat, RepeatCheck, TooOld, claim_in
 from acemq.core.clock import Timer, sleep
 from acemq.core.headers import DERIVED_FROM
 from acemq.core.message import Message
@@ -63,6 +69,7 @@ class IdempotencyGuard:
     def __init__(self, given: Idempotency, env: Environment, reader: Reader[Any], failures: ClaimFailures) -> None:
         self._options = given
         self._key_kind = kind_of_key(given.key, shared=given.shared)
+        self._parks_late_repeats = parks_late_repeats(self._key_kind, given.retention)
         self._store = given.store
         self._reader = reader
         self._failures = failures
@@ -85,7 +92,8 @@ class IdempotencyGuard:
         given = self._options
         try:
             key, legacy = key_forms(given.key, message)
-            note = self._note_for(message) if given.fingerprint is None else None
+            body_note = note_for(message, self._key_kind, LEASED_BODY) if given.fingerprint is None else None
+            note = None if self._may_vary(message) else body_note
             fingerprint = note if given.fingerprint is None else await self._fingerprint(message, given.fingerprint)
         except PayloadStoreError as error:
             self._failures.add(message, "claim", error)
@@ -95,7 +103,8 @@ class IdempotencyGuard:
         if DERIVED_FROM in message.delivery.headers and self._key_kind is KeyKind.DEFAULT:
             self._failures.add_derived(message)
         lease_until = self._clock.monotonic() + given.lease.total_seconds()
-        request = ClaimRequest(key, legacy, MessageArrival.of(message, self._key_kind))
+        check = RepeatCheck(body_note, message.plain_hashes) if self._parks_late_repeats else None
+        request = ClaimRequest(key, legacy, MessageArrival.of(message, self._key_kind), repeat_check=check)
         self._failures.unanswered += 1
         try:
             claim = await self._claim_by_any_note(message, request, fingerprint, lease_until)
@@ -111,6 +120,8 @@ class IdempotencyGuard:
         self._failures.clear()
         if isinstance(claim, TooOld):
             return park_in_doubt(Doubt(TOO_OLD, message.reader))
+        if isinstance(claim, LateRepeat):
+            return park_in_doubt(Doubt(LATE_REPEAT, message.reader))
         self._count(message, claim.answer)
         match claim.answer:
             case "claimed":
@@ -126,10 +137,9 @@ class IdempotencyGuard:
                     self._tasks.start(self._release(HeldClaim(message, key, token, lease_until)))
                 return self._try_later()
 
-    def _note_for(self, message: Message[Any]) -> bytes | None:
-        if self._key_kind is KeyKind.DEFAULT and is_result_of_step(message.wire_headers):
-            return None
-        return note_for(message, self._key_kind, LEASED_BODY)
+    def _may_vary(self, message: Message[Any]) -> bool:
+        """Whether a duplicate can have another body, so that the store must find no conflict in that."""
+        return self._key_kind is KeyKind.DEFAULT and is_result_of_step(message.wire_headers)
 
     async def _claim_by_any_note(
         self, message: Message[Any], request: ClaimRequest, fingerprint: bytes | None, lease_until: float

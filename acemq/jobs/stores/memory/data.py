@@ -2,6 +2,7 @@
 
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from datetime import datetime, timedelta
 from itertools import count
 
@@ -98,6 +99,21 @@ class JobData:
         if self.is_closed:
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
         return self.clock.now()
+
+    def copy(self) -> JobData:
+        """Return data that can change on their own. They wake no worker, and announce no death."""
+        unchanging = (
+            self.clock,
+            *self.archive.values(),
+            *self.audit,
+            *self.schedules.values(),
+            *self.occurrences.values(),
+        )
+        copies: dict[int, object] = {id(each): each for each in unchanging}
+        copies[id(self.audit_ids)] = count(next(self.audit_ids))
+        copies[id(self.changes)] = Changes(self.clock)
+        copies[id(self.deaths)] = Deaths()
+        return deepcopy(self, copies)
 
     def find(self, job_id: str) -> JobRow | None:
         return self.active.rows.get(job_id) or self.archive.get(job_id) or self.dead.get(job_id)

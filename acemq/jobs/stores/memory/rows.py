@@ -1,6 +1,5 @@
 """The jobs of a store in memory, and the indexes that a fetch reads."""
 
-import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
@@ -230,7 +229,7 @@ class ActiveJobs:
         """Number of fetched and running jobs of each task."""
         self.of_schedule: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
         """Ids of jobs, by schedule and scope."""
-        self._tickets = itertools.count(1)
+        self._last_ticket = 0
 
     def queue(self, name: str) -> JobQueueRow:
         queue = self.queues.get(name)
@@ -257,7 +256,8 @@ class ActiveJobs:
         subqueue = queue.subqueues.get(key)
         if subqueue is None:
             subqueue = queue.subqueues[key] = (GroupedSubqueue if row.group else Subqueue)(*key[:3])
-        row.ticket = next(self._tickets)
+        self._last_ticket += 1
+        row.ticket = self._last_ticket
         subqueue.add(row, self._now)
 
     def take(self, row: JobRow) -> None:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from copy import deepcopy
 from datetime import timedelta
 from functools import partial
+from typing import cast
 
 import sqlalchemy as sa
 from msgspec.structs import replace
@@ -14,13 +15,21 @@ from sqlalchemy.orm import Session
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.commit_calls import follow_commit
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation
-from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, is_same_database, writing_engine
+from acemq._drivers.sql.joining import (
+    AsyncTransaction,
+    SyncTransaction,
+    is_same_database,
+    writing_connection,
+    writing_engine,
+)
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability
 from acemq._drivers.sql.watch.engines import note_worker
+from acemq._util.aio.no_loop import run_at_once
 from acemq._util.deferred import DeferrableStore
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.security import CredentialsSource, Tls
@@ -28,6 +37,7 @@ from acemq.errors import ConfigurationError
 from acemq.jobs.stores.cancelled import purge_cancelled
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.deaths import Deaths
+from acemq.jobs.stores.port import JobStore, StoreCall
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
 from acemq.jobs.stores.signals import TIMED_OUT
@@ -50,6 +60,7 @@ from acemq.jobs.stores.sql import (
 from acemq.jobs.stores.sql.cancelled import SqlCancelledJobs
 from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.duplicates import OpenDuplicates
+from acemq.jobs.stores.sql.joined_store import JoinedStore
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
@@ -270,12 +281,14 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         own = self._runner.database.sync_engine
         return isinstance(within, Session) and is_same_database(writing_engine(within), own)
 
-    def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
-        def cancel(tx: JobTransaction) -> CancelResult:
-            with latest_rows(tx.connection):
-                return cancels.cancel(tx, job_id, actor, note)
+    def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
+        return run_at_once(call(cast("JobStore", JoinedStore(self._runner, within))))
 
-        return self._runner.join_sync(within, cancel)
+    def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:
+        follow_commit(writing_connection(cast("Session", within))).writes[call] = None
+
+    def cancel_in_sync(self, within: SyncTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
+        return self.call_in_sync(within, lambda store: store.cancel(job_id, actor, note))
 
     async def follow_up_cancel(self, job_id: str) -> None:
         await self._runner.run(partial(cancels.follow_up_now, job_id=job_id))

@@ -21,6 +21,7 @@ from acemq.core.unknown_outcomes import leaves_doubt
 from acemq.engine.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.engine.telemetry.diagnostics import Level
 from acemq.errors import (
+    EncodeError,
     HandlerTimeoutError,
     JobStoppedError,
     UnreadableResultError,
@@ -241,7 +242,7 @@ class SagaJobRun:
                 case Snooze() as wait:
                     return await self._after_wait(step, wait, deadline, is_in_doubt=is_in_doubt)
                 case (result,):
-                    self._add_result(step.name, await self._record("done", step.name, result))
+                    await self._after_success(step, result)
         return None
 
     def _why_stop(self, deadline: datetime | None, was_cancelled: bool) -> str | None:
@@ -274,6 +275,15 @@ class SagaJobRun:
     async def _last_run(self) -> AttemptRecord | None:
         """Return the last run that may have called a step or an undo function."""
         return next((run for run in reversed(await self._journal.earlier_runs()) if has_begun([run])), None)
+
+    async def _after_success(self, step: StepDefinition, result: object) -> None:
+        """If the result cannot be stored, the job dies. The log then shows that the step has run."""
+        try:
+            self._add_result(step.name, await self._record("done", step.name, result))
+        except EncodeError:
+            if not any(entry.step == step.name for entry in self._log):
+                await self._record("unresolved", step.name)
+            raise
 
     async def _after_wait(
         self, step: StepDefinition, wait: Snooze, deadline: datetime | None, *, is_in_doubt: bool
@@ -390,10 +400,10 @@ class SagaJobRun:
         attempt = 1
 
         def will_retry(error: Exception) -> bool:
-            return attempt < step.attempts if step.has_own_retries else by_saga(error)
+            return step.retries_undo(error, attempt) if step.has_own_retries else by_saga(error)
 
         end = await self._call("undo", step.name, undo, limit, will_retry, result)
-        while isinstance(end, BaseException) and attempt < step.attempts:
+        while isinstance(end, BaseException) and step.retries_undo(end, attempt):
             attempt += 1
             if step.delay:
                 await self._run.pause(step.delay)

@@ -55,7 +55,7 @@ class Ticker:
         self._read_at = -inf
         self._sleep = InterruptibleSleep(self._clock)
         self._is_stopped = False
-        declared.pauses.add(self._sleep)
+        declared.pauses[self._sleep] = asyncio.get_running_loop()
 
     @property
     def next_due(self) -> datetime | None:

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any, get_args, get_origin
 
 from acemq._util.inspection import without_alias
-from acemq.errors import FatalError
+from acemq.errors import EncodeError, FatalError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.child_records import pack_handles, unpack_handles, with_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
@@ -41,6 +41,13 @@ class StepCodec:
             raise FatalError(
                 f"{self._what} has more handles than fit into {most:,} bytes; divide the jobs among several steps"
             ) from None
+
+    def encode_after_effect(self, value: Any, stamp: Stamp) -> EncodedResult:
+        """Encode the result of a step without `once`, whose work no refusal can roll back."""
+        try:
+            return self.encode(value, stamp)
+        except FatalError as error:
+            raise EncodeError(f"{error}; the step has run, and a requeue runs it again") from error.__cause__
 
     def decode(self, encoded: EncodedResult) -> Any:
         value = self._codec.decode(encoded, self._what)

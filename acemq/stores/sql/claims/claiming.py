@@ -2,14 +2,15 @@
 
 from typing import Any
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, Row
 from sqlalchemy.exc import IntegrityError
 
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.errors import is_duplicate_key
-from acemq.core.claims.claim_fingerprints import is_conflict, is_note
+from acemq.core.claims.claim_fingerprints import is_conflict, is_note, is_of_same_body
 from acemq.core.claims.idempotency import Fingerprint
-from acemq.core.claims.requests import ClaimRequest, OnceClaim
+from acemq.core.claims.requests import ClaimRequest, LateRepeat, OnceClaim, RepeatCheck
 from acemq.errors import IdempotencyConflictError
 from acemq.stores.sql.claims.refusals import StoredRefusal
 from acemq.stores.sql.claims.statements import CONFIRMED, REFUSED, IdempotencyStatements, Upsert
@@ -35,7 +36,13 @@ def try_claim(
         row = connection.execute(sql.read_claim, given).first()
         if row is None:
             return None
-        if (existing := _answer_by(row, given["fingerprint"], request)) is not None:
+        if request.repeat_check is not None and row.state == CONFIRMED and row.has_ended:
+            if _is_repeat(row, given["fingerprint"], request.repeat_check):
+                return LateRepeat("duplicate")
+            # The id is used again for other work, which replaces the ended claim.
+            given = given | {"handled_since": given["sent"]}
+            return try_claim(connection, sql, taking, given, replace(request, repeat_check=None), legacy)
+        if (existing := _answer_by(row, given["compared"], request)) is not None:
             return existing
         # The row is a refusal that does not hold for this message. A rollback brings it back.
         if not try_lock(connection, sql, request.key):
@@ -47,7 +54,7 @@ def try_claim(
             is_sent_again = StoredRefusal.read(bytes(row.fingerprint)).is_sent_again_as(request.claimant)
     if legacy is not None:
         row = connection.execute(sql.read_legacy, {"key": sql.key_parameter(connection, legacy)}).first()
-        if row is not None and (earlier := _answer_by(row, _legacy_fingerprint(given["fingerprint"]), request)):
+        if row is not None and (earlier := _answer_by(row, _legacy_fingerprint(given["compared"]), request)):
             connection.execute(sql.undo, {"key": given["key"], "token": token})
             return earlier
     return OnceClaim("claimed", token, is_sent_again=is_sent_again)
@@ -70,6 +77,17 @@ def _upsert(connection: Connection, sql: IdempotencyStatements, taking: Upsert, 
     if made.rowcount != 1:
         return None
     return _int_or_none(connection.execute(sql.read_token, {"key": given["key"]}).scalar())
+
+
+def _is_repeat(row: Row[Any], fingerprint: bytes | None, check: RepeatCheck) -> bool:
+    """Whether the message of a claim may have had the same body. A claim that knows no body cannot tell."""
+    if row.fingerprint is None:
+        return False
+    known = bytes(row.fingerprint)
+    if check.note is not None:
+        return is_of_same_body(known, check.note, check.plain_hashes)
+    # The refusal of a message that could not be decrypted must not replace the claim, or its replay would run.
+    return fingerprint is None or fingerprint == known
 
 
 def _answer_by(row: Row[Any], fingerprint: bytes | None, request: ClaimRequest) -> OnceClaim | None:

@@ -61,8 +61,12 @@ class IdempotencyStatements:
         sent = f"{smaller}(:sent, {now})"
 
         def counts(row: str = "") -> str:
-            """A lease ends by the clock. Any other claim counts for each message that was sent before its end."""
-            return f"ABS({row}expires_at) > CASE WHEN {row}state = '{CLAIMED}' THEN {now} ELSE {sent} END"
+            """A lease ends by the clock. Any other claim counts for each message that was sent before its end.
+
+            `handled_since` is the time of sending, too, or an earlier one if a late repeat is to meet an ended claim.
+            """
+            since = f"WHEN '{CLAIMED}' THEN {now} WHEN '{CONFIRMED}' THEN {smaller}(:handled_since, {now}) ELSE {sent}"
+            return f"ABS({row}expires_at) > CASE {row}state {since} END"
 
         # The token is never below the time, so that it grows even if the row was purged.
         larger = "MAX" if kind == "sqlite" else "GREATEST"
@@ -118,9 +122,9 @@ class IdempotencyStatements:
         self.table_names = {"table": table.name, "own_table": t}
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
         self.read_claim = sql(
-            f"SELECT state, fingerprint, token FROM {t} WHERE message_id = :key AND {counts()}"
+            f"SELECT state, fingerprint, token, expires_at <= {sent} AS has_ended FROM {t} "
+            f"WHERE message_id = :key AND {counts()}" + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
             # Reads the current row, not the one that the caller's transaction saw first.
-            + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
         )
         # A negative token marks the copy of a claim under its present key, which versions up to 0.7 have written.
         # On MySQL, a lock on the missing row would cover a gap, and block the claims of other messages.

@@ -26,7 +26,7 @@ from acemq.core.claims.arrivals import MAX_WAIT, SENT_NOW, MessageArrival, check
 from acemq.core.claims.idempotency import RETENTION, Fingerprint, IdempotencyClaim, RefusalAnswer
 from acemq.core.claims.identity import Action, OnceRefusal, action_after_success
 from acemq.core.claims.keys import check_claim_key, forms_of
-from acemq.core.claims.requests import ClaimRequest, OnceClaim, TooOld
+from acemq.core.claims.requests import ClaimRequest, LateRepeat, OnceClaim, TooOld
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
 from acemq.stores.sql.claims.claiming import try_claim, try_lock
@@ -132,8 +132,8 @@ class DbIdempotencyStore(TableStore):
                 key = sql.key_parameter(connection, request.key)
                 legacy = self._legacy_claims.legacy_key(connection, request.legacy)
                 claim = try_claim(connection, sql, sql.claim, {**given, "key": key}, request, legacy)
-                if claim is None:
-                    return None
+                if claim is None or isinstance(claim, LateRepeat):
+                    return claim
                 if claim.answer == "claimed" and _is_too_old(connection, sql, request, claim.token):
                     connection.execute(sql.undo, {"key": key, "token": claim.token})
                     return TooOld("duplicate")
@@ -384,13 +384,17 @@ class DbIdempotencyStore(TableStore):
             fingerprint = _note_of(request)
         elif fingerprint is not None and self._engine.kind == "mysql":
             fingerprint = _shortened(fingerprint)
-        arrival = request.arrival
+        arrival, check = request.arrival, request.repeat_check
+        sent_at = SENT_NOW if arrival is None else arrival.sent_at
         return {
             "state": state,
             "length": length // _MILLISECOND,
-            "fingerprint": fingerprint,
+            "compared": fingerprint,
+            # The result of a step is compared with no live claim, but its late repeat is known by its body.
+            "fingerprint": check.note if fingerprint is None and check is not None else fingerprint,
             "source": None if arrival is None else arrival.source,
-            "sent": SENT_NOW if arrival is None else arrival.sent_at,
+            "sent": sent_at,
+            "handled_since": sent_at if arrival is None or check is None else min(sent_at, arrival.forced_at),
         }
 
     def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], request: ClaimRequest) -> OnceClaim:
