@@ -23,6 +23,17 @@ def test_the_harness_leaves_the_same_rows(database, request):
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("database", EACH_DATABASE)
+def test_schedules_and_edits_are_rolled_back_with_a_task(database, request):
+    run(new_database(request, database), "import depot.schedule_tests as tests; tests.check(tests.work_until_ended)")
+
+
+@pytest.mark.full
+def test_the_harness_rolls_back_schedules_and_edits(request):
+    assert "Ran 1 test" in manage(new_database(request, "sqlite"), "test", "--noinput", "depot.schedule_tests")
+
+
+@pytest.mark.full
 def test_a_deadlock_repeats_a_task_unless_the_program_has_given_it_a_single_attempt(postgres_url):
     run(postgres_url, "from depot import deadlocks; deadlocks.check(work)")
 

@@ -222,7 +222,8 @@ async def test_a_dependency_of_a_handler_joins_unless_it_reports_a_failure(shop)
             made.append(await report.enqueue())
             raise
         made.append(await report.enqueue())
-        assert await state_of(shop, made[-1]) is None
+        assert await state_of(shop, made[-1]) == "pending"
+        assert await asyncio.create_task(state_of(shop, made[-1]), context=Context()) is None
 
     async def book(label: str, _: None = Depends(audit), session: AsyncSession = shop.session) -> None:
         await session.execute(entry(label))

@@ -151,10 +151,8 @@ async def test_each_node_runs_each_occurrence_once(fleet):
 
 @on("memory", "sqlite", "redis")
 @pytest.mark.parametrize("scope", list(Scope))
-@pytest.mark.parametrize(("cron", "kept"), [("0 3,15 * * *", ["2031-05-02 03:00"]), ("2 3,15 * * *", [])])
-async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_one_of_the_past(
-    fleet, scope, cron, kept
-):
+@pytest.mark.parametrize(("cron", "kept"), [("0 3,15 * * *", "2031-05-02 03:00"), ("2 3,15 * * *", "2031-05-02 03:02")])
+async def test_a_new_expression_counts_from_the_first_overdue_time_of_the_old_one(fleet, scope, cron, kept):
     options = {"node": "a", "scope": scope, "misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
     await fleet.go_to("2031-05-01 04:00")
     old = await fleet.start("0 3 * * *", **options)
@@ -162,8 +160,35 @@ async def test_a_deploy_keeps_a_due_time_of_both_expressions_and_runs_no_added_o
     await fleet.stop(old)
     await fleet.go_to("2031-05-02 03:05")
     await fleet.start(cron, version=2, **options)
-    assert fleet.ran(node="a") == [utc(each) for each in kept]
-    assert len(await fleet.history()) == len(kept)
+    assert fleet.ran(node="a") == [utc(kept)]
+    assert len(await fleet.history()) == 1
+
+
+@on("memory")
+@pytest.mark.parametrize("scope", list(Scope))
+@pytest.mark.parametrize(
+    ("old", "new", "misfire", "ran", "missed"),
+    [
+        ("0 * * * *", "5 * * * *", Misfire.ALL, ["03:05", "04:05", "05:05", "06:05", "07:05"], 0),
+        ("0 * * * *", "5 * * * *", Misfire.LATEST, ["07:05"], 4),
+        ("0 * * * *", "5 * * * *", Misfire.SKIP, [], 5),
+        ("0 * * * *", "0 0 1 1 *", Misfire.ALL, [], 0),
+        ("0 2 * * *", "0 3 * * *", Misfire.ALL, [], 0),
+    ],
+)
+async def test_misfire_decides_on_the_runs_of_an_outage_that_ends_with_an_edit(
+    fleet, scope, old, new, misfire, ran, missed
+):
+    options = {"node": "a", "scope": scope, "misfire": misfire, "overlap": Overlap.ALLOW}
+    await fleet.go_to("2031-05-01 01:50")
+    worker = await fleet.start(old, **options)
+    await fleet.go_to("2031-05-01 02:00")
+    await fleet.stop(worker)
+    await fleet.go_to("2031-05-01 07:10")
+    await fleet.start(new, version=2, **options)
+    assert fleet.ran(node="a") == [utc(f"2031-05-01 {each}") for each in ("02:00", *ran)]
+    occurrences = (await fleet.jobs.schedules.occurrences("s")).rows
+    assert sum(each.count for each in occurrences if each.outcome == "missed") == missed
 
 
 @on("memory", "sqlite", "redis", "postgresql", "mariadb")
