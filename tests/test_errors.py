@@ -30,6 +30,7 @@ SAMPLES: dict[str, errors.AcemqError] = {
         errors.ConfigurationError("a bad argument"),
         errors.TaskDefinitionError("task 'send' exists already"),
         errors.JobRefusedError("queue", "a b", "must have no space"),
+        errors.ChangedArgumentError("arguments", ["price"], "would arrive as text"),
         errors.WrongDatabaseError("the session is on another database"),
         errors.JobError("the job cannot do that"),
         errors.UnknownTaskError("send"),

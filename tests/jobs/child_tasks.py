@@ -17,11 +17,17 @@ from pathlib import Path
 
 from opentelemetry import trace
 
-from acemq import Ack, Depends
-from acemq.jobs import JobContext, JobSnooze, current_job
+from acemq import Ack, Depends, MemoryJobStore
+from acemq.jobs import JobContext, Jobs, JobSnooze, current_job
 
 log = logging.getLogger("shop")
 kept = []
+
+
+def pass_on_numbered_keys() -> None:
+    async def note(details: dict) -> None: ...
+
+    Jobs(MemoryJobStore()).task("note")(note).call({1: "one"})
 
 
 class Declined(Exception):

@@ -45,6 +45,13 @@ async def pids_in(note):
     return [int(word) for word in note.read_text().split()]
 
 
+async def test_a_value_that_acemq_refuses_in_a_child_is_not_retried(jobs):
+    passing_on = in_child(jobs, child_tasks.pass_on_numbered_keys, retry=RetryPolicy.fixed(3, MOMENT))
+    async with jobs.work("default"):
+        job = await ended(await passing_on.enqueue())
+    assert (job.reason, job.error_type) == ("fatal", "ChangedArgumentError")
+
+
 async def test_a_child_is_used_again_has_the_facts_of_its_job_and_ends_with_the_worker(jobs):
     pid, echo = in_child(jobs, child_tasks.pid), in_child(jobs, child_tasks.echo)
     facts = in_child(jobs, child_tasks.facts, retry=RetryPolicy.fixed(3, HOUR), timeout=HOUR)

@@ -215,7 +215,7 @@ async def test_a_middleware_that_swallows_errors_cannot_turn_a_half_done_saga_in
 
     jobs.use(swallow)
     await harness.run(handle := await jobs.saga(shop.saga("a").step("b", too_large)).enqueue(ORDER))
-    assert await progress(jobs, handle) == "half done: a done"
+    assert await progress(jobs, handle) == "half done: a done, b unresolved"
 
 
 @pytest.mark.parametrize("troubles", [{"c": [REFUSED], "-a": [AWAY]}, {"c": [AWAY]}])

@@ -65,6 +65,13 @@ def flaky(context, failures):
 
 
 @task
+@task_options(retry=RetryPolicy.fixed(3, MINUTE))
+def pack_and_pass_on(what):
+    Parcel.objects.create(label=what)
+    echo.enqueue({"nan": float("nan"), "set": {1}, "numbered": {1: 2}}[what])
+
+
+@task
 def look_around():
     return [threading.get_ident(), Parcel.objects.count(), timezone.now().isoformat()]
 

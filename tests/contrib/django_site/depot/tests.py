@@ -135,6 +135,13 @@ class Enqueueing(WithHarness):
         assert isinstance(result.id, str)
         assert len(result.id) < 64
 
+    def test_a_refused_argument_does_not_repeat_the_task_that_has_passed_it(self):
+        kinds = ["nan", "numbered", "set"]
+        results = [tasks.pack_and_pass_on.enqueue(kind) for kind in kinds]
+        self.harness.advance(10 * MINUTE)
+        assert [self.ended(each).status for each in results] == ["FAILED"] * 3
+        assert sorted(labels()) == kinds
+
     def test_wrong_arguments_are_refused_at_the_call(self):
         with pytest.raises(TypeError, match=r"depot\.tasks\.pack cannot be stored: .*datetime.*; pass a value"):
             pack.enqueue(JUNE)
