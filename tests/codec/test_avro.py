@@ -190,9 +190,15 @@ def test_nanoseconds_are_a_datetime_or_a_number(base):
     assert codec.decode(codec.encode(reading), Reading) == reading
 
 
-async def test_a_file_may_refer_to_records_in_files_beside_it(tmp_path):
-    (tmp_path / "shop.Line.avsc").write_text(json.dumps(record("shop.Line", sku="string")))
-    (tmp_path / "order.avsc").write_text(json.dumps(record("shop.Order", first="Line", lines=array("shop.Line"))))
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+async def test_a_file_may_refer_to_records_in_files_beside_it(tmp_path, encoding):
+    schemas = {
+        "shop.Line.avsc": record("shop.Line", sku="string"),
+        "order.avsc": record("shop.Order", first="Line", lines=array("shop.Line")),
+    }
+    for name, schema in schemas.items():
+        (tmp_path / name).write_text(json.dumps(schema), encoding)
+    assert AvroCodec.fixed(tmp_path / "shop.Line.avsc").encode({"sku": "a"}) == b"\x02a"
     registry, order = MemorySchemaRegistry(), {"first": {"sku": "a"}, "lines": [{"sku": "b"}]}
     body = await AvroCodec.registered(registry, "orders", tmp_path / "order.avsc").encode(order)
     assert AvroCodec.fixed((await registry.by_id(1)).definition).decode(body[5:], dict) == order

@@ -80,6 +80,13 @@ def test_a_file_holds_user_and_password_and_is_read_anew_each_time(tmp_path: Pat
     assert ask(source) == Credentials("svc", "another")
 
 
+def test_a_byte_order_mark_is_no_part_of_the_user_or_the_password(tmp_path: Path) -> None:
+    file = tmp_path / "login"
+    file.write_text("svc:pässword\r\n", "utf-8-sig")
+    assert ask(Credentials.file(file)) == Credentials("svc", "pässword")
+    assert ask(Credentials.file(file, user="amy")) == Credentials("amy", "svc:pässword")
+
+
 def test_with_a_user_the_whole_file_is_the_password(tmp_path: Path) -> None:
     file = tmp_path / "password"
     file.write_text(" a:b \n")
@@ -216,6 +223,14 @@ def test_our_certificate_with_its_key_in_one_file_or_two(ours: trustme.LeafCert,
     Tls(cert_file=write("cert.pem", cert), key_file=write("key.pem", key)).context()
     locked = write("locked.pem", encrypted(key, SECRET))
     Tls(cert_file=write("cert.pem", cert), key_file=locked, key_password=SECRET).context()
+
+
+def test_certificates_and_keys_may_begin_with_a_byte_order_mark(
+    authority: trustme.CA, ours: trustme.LeafCert, write: Write
+) -> None:
+    pems = {"ca_file": authority.cert_pem, "cert_file": ours.cert_chain_pems[0], "key_file": ours.private_key_pem}
+    files = {name: write(name, pem.bytes().decode().encode("utf-8-sig")) for name, pem in pems.items()}
+    assert len(Tls(**files).context().get_ca_certs()) == 1
 
 
 def test_a_key_without_its_certificate_is_refused_when_it_is_said() -> None:
