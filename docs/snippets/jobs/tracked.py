@@ -12,7 +12,7 @@ jobs = Jobs("sqlite:///jobs.db")
 async def run_import(job: JobContext, files: list[str]) -> None:
     for done, file in enumerate(files, start=1):
         await catalog.load(file)
-        job.progress(100 * done // len(files), file)
+        job.progress(100 * done // len(files), f"{done} of {len(files)} files")
 
 
 app.declare(Topology().queue("imports", dead_letter=True))
