@@ -9,8 +9,10 @@ from contextlib import contextmanager
 
 import pytest
 
+from acemq import connect
 from tests.contrib.django_depot import ROOT, SERVERS, SITE
 from tests.jobs.databases import DATABASES, execute, new_database
+from tests.stored.programs import emptied
 from tests.support.tiers import in_ci
 from tests.support.waiting import until
 
@@ -83,7 +85,7 @@ def test_the_tests_of_the_project_pass_and_leave_its_real_outbox_alone(bank):
     bank.manage("migrate", "--run-syncdb")
     bank.manage("shell", "-c", CLIENT + "client.post('/deposits/real/1')")
     output = bank.manage("test", "bank", "branch.message_tests", "--noinput", BANK_APP="branch.messages.app")
-    assert "Ran 47 tests" in output
+    assert "Ran 49 tests" in output
     bank.manage("test", "branch.bare_tests")
     assert bank.count("acemq_outbox") == bank.count("acemq_outbox WHERE published_at IS NULL") == 1
 
@@ -102,6 +104,27 @@ async def test_a_worker_sends_the_notice_of_a_final_failure(bank):
     bank.manage("shell", "-c", f"from branch.messages import connection, outbox, transaction\n{send}")
     with bank.worker():
         await until(lambda: bank.count("bank_booking WHERE account = 'rejected' AND cents = 5") == 1)
+
+
+@pytest.mark.parametrize("database", DATABASES)
+async def test_a_worker_parks_late_repeats_until_they_are_forced(bank):
+    bank.environment["BANK_APP"] = "branch.messages.app"
+    bank.manage("migrate", "--run-syncdb")
+
+    async def send_and_wait():
+        for queue in ("fees", "reminders"):
+            await mq.send(queue, 5, message_id="m-1")
+            await emptied(mq, queue)
+
+    with bank.worker():
+        async with connect(bank.environment["BROKER_URL"]) as mq:
+            await send_and_wait()
+            execute(bank.url, "UPDATE acemq_idempotency SET expires_at = expires_at - 200000000 WHERE token > 0")
+            await send_and_wait()
+            assert bank.count("bank_booking") == 2
+            for queue in ("fees", "reminders"):
+                assert (await mq.replay(f"{queue}.parked").run(force=True)).replayed == 1
+            await until(lambda: bank.count("bank_booking") == 4)
 
 
 @pytest.mark.parametrize("database", [*in_ci("postgresql"), "mariadb"])

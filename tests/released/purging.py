@@ -1,6 +1,6 @@
 """A worker that both versions run: it books payments under `once`, and purges old claims all the time.
 
-Arguments: URL of the database, which is also the broker, and the worker's name. It ends with its standard input.
+Arguments: URLs of the broker and of the database, and the worker's name. It ends with its standard input.
 """
 
 import asyncio
@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 
-url, name = sys.argv[1:]
+broker, url, name = sys.argv[1:]
 engine = create_async_engine(url)
-app = acemq.App(url, database=engine)
+app = acemq.App(broker, database=engine)
 app.declare(acemq.Topology().queue("pay"))
 
 

@@ -21,8 +21,8 @@ PHASES = [["old"], ["old", "new"], ["new"], ["old", "new"], ["old"]]
 
 
 @asynccontextmanager
-async def worker(folder, url, name):
-    command = [sys.executable, "-c", PROGRAM, url, name]
+async def worker(folder, broker, url, name):
+    command = [sys.executable, "-c", PROGRAM, broker, url, name]
     process = await asyncio.create_subprocess_exec(*command, cwd=folder, stdin=PIPE, stdout=PIPE)
     try:
         assert await process.stdout.readline() == b"ready\n"
@@ -57,7 +57,8 @@ async def test_copies_that_have_waited_for_days_are_not_booked_again(released, r
         for round, names in enumerate(PHASES):
             async with AsyncExitStack() as workers:
                 for name in names:
-                    await workers.enter_async_context(worker(released if name == "old" else THIS_VERSION, url, name))
+                    folder = released if name == "old" else THIS_VERSION
+                    await workers.enter_async_context(worker(folder, url, url, name))
                 for _ in range(40):
                     ended = "INSERT INTO acemq_idempotency VALUES (:key, 'CONFIRMED', 1, NULL, 0, 1, 7)"
                     await place.execute(ended, key=f"ended-{next(numbers)}")

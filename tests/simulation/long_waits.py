@@ -1,6 +1,7 @@
 """Drawn months of a service under `once`, whose queues stop for days or weeks while copies of handled messages wait.
 
-No entry is booked twice. One that is not booked is parked, after a wait of more than 30 days. Old claims are deleted.
+Senders also repeat entries of earlier days. No entry is booked twice, and a late repeat is parked. An entry that is not
+booked is parked, after a wait of more than 30 days. Old claims are deleted.
 """
 
 import asyncio
@@ -18,7 +19,7 @@ from tests.simulation.ways import DisturbedPlay, failure_of_play
 
 _WRITE = text("INSERT INTO effects SELECT count(*) * 10000 + :number, NULL FROM effects")
 _QUEUES = ("single", "batches", "ordered.0")
-_DAYS, _ENTRIES_A_DAY, _COPIES_A_DAY = 5, 40, 5
+_DAYS, _ENTRIES_A_DAY, _COPIES_A_DAY, _REPEATS_A_DAY = 5, 40, 5, 10
 _DAY_SECONDS = 86_400
 _MAX_WAIT = timedelta(days=30)
 
@@ -29,6 +30,8 @@ class _Play(DisturbedPlay):
         self._numbers = itertools.count()
         self._running = _QUEUES
         self._started_at = {queue: [] for queue in _QUEUES}
+        self._late = set()
+        """The entries that were repeated on a later day than that of their booking."""
 
     def __str__(self):
         return "long waits"
@@ -62,6 +65,17 @@ class _Play(DisturbedPlay):
         numbered = zip([queue for queue in _QUEUES for _ in range(count)], self._numbers, strict=False)
         return [(queue, number, Envelope.of("entry", id=f"e-{number}", now=now)) for queue, number in numbered]
 
+    def _draw_repeats(self, sent, running):
+        """Send entries anew. Their queues run today, so each repeat arrives before its claim can be deleted."""
+        now = self._world.clock.now()
+        recent = [each for each in sent if each[0] in running and now - each[2].first_seen < _MAX_WAIT]
+        drawn = self._random.sample(recent, min(len(recent), _REPEATS_A_DAY))
+        self._late.update(number for queue, number, first in drawn if self._starts_since(queue, first))
+        return [(queue, number, Envelope.of("entry", id=first.id, now=now)) for queue, number, first in drawn]
+
+    def _starts_since(self, queue, envelope):
+        return [at for at in self._started_at[queue] if at >= envelope.first_seen - timedelta(seconds=1)]
+
     async def _work(self, running, sends, events):
         self._running = running
         for queue in running:
@@ -85,7 +99,8 @@ class _Play(DisturbedPlay):
             await _ordered(mq)
         for day in range(_DAYS):
             entries = self._draw_entries(_ENTRIES_A_DAY)
-            await self._work(random.sample(_QUEUES, random.randint(1, 2)) if day else _QUEUES, entries, events=1)
+            running = random.sample(_QUEUES, random.randint(1, 2)) if day else _QUEUES
+            await self._work(running, self._draw_repeats(sent, running) + entries, events=1)
             await self._send(random.sample(entries, _COPIES_A_DAY * len(_QUEUES)))
             sent += entries
             await asyncio.sleep(random.choice((1.1, 2, 14, 35)) * _DAY_SECONDS)
@@ -95,9 +110,9 @@ class _Play(DisturbedPlay):
         booked = Counter(row % 10_000 for row in database.effects())
         assert [each for each in booked if booked[each] > 1] == [], "booked twice"
         parked = await self._parked()
+        assert self._late <= parked, "a late repeat was dropped"
         for queue, number, envelope in sent + extra + last:
-            sent_at = envelope.first_seen - timedelta(seconds=1)
-            waited = min(at for at in self._started_at[queue] if at >= sent_at) - sent_at
+            waited = min(self._starts_since(queue, envelope)) - envelope.first_seen
             assert booked[number] or (number in parked and waited > _MAX_WAIT), (
                 f"entry {number} is not booked after {waited}, with {len(parked)} parked"
             )

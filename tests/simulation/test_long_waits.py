@@ -1,8 +1,9 @@
-"""Copies that wait for weeks are skipped or parked, and the simulation notices a product that runs them."""
+"""Old copies and late repeats are skipped or parked, and the simulation notices a product that runs them."""
 
 import pytest
 
 from acemq.core.claims import arrivals
+from acemq.patterns.once import handler
 from acemq.stores.sql.claims import store
 from tests.simulation.long_waits import DrawnLongWaits
 
@@ -19,6 +20,12 @@ def test_each_entry_is_booked_once(seed):
 @pytest.mark.full
 def test_claims_that_end_by_the_clock_are_noticed(monkeypatch):
     monkeypatch.setattr(arrivals, "first_seen_in", lambda headers: arrivals.SENT_NOW)
+    assert "booked twice" in DrawnLongWaits().failure_of(0)
+
+
+@pytest.mark.full
+def test_a_late_repeat_that_runs_is_noticed(monkeypatch):
+    monkeypatch.setattr(handler, "parks_late_repeats", lambda *arguments: False)
     assert "booked twice" in DrawnLongWaits().failure_of(0)
 
 

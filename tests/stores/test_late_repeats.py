@@ -1,12 +1,14 @@
 """A message with the id and body of a claim that has ended is parked, and runs only by force."""
 
-from datetime import UTC, datetime
+import secrets
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from acemq import (
+    App,
     ClaimCheckCodec,
     DbOffsetStore,
     EncryptedCodec,
@@ -21,13 +23,16 @@ from acemq import (
     UnitOfWork,
     body_fingerprint,
 )
+from acemq.core.transport import AmqpProperties, Outgoing
+from acemq.engine.connection import runtime_of
 from acemq.stores import RETENTION
 from acemq.transports.memory import Profile
+from tests.stored.programs import emptied
 from tests.stores.aging_bank import DAY, FORMS
 from tests.stores.aging_bank import bank as bank
 from tests.stores.shop import running
 from tests.stores.shop import shop as shop
-from tests.support.old_messages import LATE_REASON, age_claims
+from tests.support.old_messages import LATE_REASON, age_claims, purge_old_claim
 from tests.support.waiting import until, until_async
 
 by_each_form = pytest.mark.parametrize("form", FORMS)
@@ -147,8 +152,8 @@ async def test_of_many_late_messages_at_once_the_repeats_are_parked_and_new_work
 
     await bank.place.execute("CREATE TABLE bookings (entry VARCHAR(20))")
     handler = bank.mq.once(book, session=async_sessionmaker(bank.place.engine), inbox=bank.inbox)
-    async with bank.mq.consume("pay", str, handler, concurrency=6) as consumer:
-        await until(lambda: (consumer.stats.acked + consumer.stats.parked) == 30, within=60)
+    async with bank.mq.consume("pay", str, handler, concurrency=6):
+        await emptied(bank.mq, "pay")
     assert await bank.has_parked("pay", 15)
     assert sorted(await bank.place.execute("SELECT entry FROM bookings")) == [(f"new {id}",) for id in ids[5:]]
 
@@ -198,6 +203,28 @@ async def test_a_replay_after_the_weekend_books_only_the_parts_that_are_left(sho
         assert await h.parked("payrolls") == []  # A notice would not fit that queue.
     assert (booked, [each.id for each in letters]) == ([1, 2, 3], ["payout-1", "payout-2"])
     assert all(each in letters[0].failure.reason for each in (LATE_REASON, "purge it", "with force", "retention="))
+
+
+@pytest.mark.full
+async def test_the_copy_of_another_client_is_parked_and_its_timestamp_is_not_read(shop, rabbit_url):
+    app, booked, queue = App(rabbit_url, database=shop.engine), [], f"pay-{secrets.token_hex(4)}"
+    app.declare(Topology().queue(queue))
+    app.consume(queue, str, concurrency=1)(claimed(app, "once", lambda message: booked.append(message.id))[0])
+    await purge_old_claim(shop.engine, queue)
+
+    async def publish(**timestamps):
+        plain = {"exchange": "", "routing_key": queue, "body": b'""', "headers": {}, "content_type": "application/json"}
+        for id, timestamp in timestamps.items():
+            bare = Outgoing(message_id=id, amqp=AmqpProperties(timestamp=timestamp), **plain)
+            await runtime_of(app.mq).transport.publish([bare], within=timedelta(seconds=30))
+        await until(lambda: id in booked)
+
+    async with app.lifespan():
+        await publish(plain=None, of_old_order=1_000_000_000, zero=0, friday=None)
+        await age_claims(shop.engine)
+        await publish(plain=None, of_old_order=1_000_000_000, monday=None)
+        assert await app.mq.replay(f"{queue}.parked").pending() == 2
+    assert booked == ["plain", "of_old_order", "zero", "friday", "monday"]
 
 
 @by_each_way

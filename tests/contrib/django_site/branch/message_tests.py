@@ -87,6 +87,17 @@ class OnceCases:
             assert send(7) == [6]
         assert "moved to fees.parked: it may be a duplicate" in logs.output[0]
 
+    def test_a_late_repeat_is_parked_and_runs_by_force(self):
+        self.charge()
+        execute("UPDATE acemq_idempotency SET expires_at = 1000 WHERE token > 0")
+        with self.assertLogs("acemq", "WARNING") as logs:
+            self.charge()
+        assert "moved to fees.parked: it may be a duplicate: a message with this id and body" in logs.output[0]
+        assert Booking.objects.count() == 1
+        contrib.connection().replay("fees.parked").run(force=True)
+        self.harness.run_until_idle()
+        assert Booking.objects.count() == 2
+
     def test_the_outbox_keeps_other_work_under_a_known_id(self):
         encrypted = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
         for id, codec in (("fee-2", JsonCodec()), ("fee-3", encrypted)):

@@ -62,6 +62,14 @@ def note_refund(message: Message[int]):
     Booking.objects.create(account=message.failure.how, cents=message.payload)
 
 
+app.declare(Topology().queue("reminders"))
+
+
+@app.consume("reminders", int, idempotency=app.inbox())
+def remind(cents: int):
+    Booking.objects.create(account="reminders", cents=cents)
+
+
 archive = App(database=connections["archive"])
 archive_outbox = archive.outbox()
 archive.declare(Topology().queue("old", dead_letter=True))
