@@ -121,10 +121,10 @@ class IdempotencyStatements:
         self.claim_with_lookup = claim_with_lookup
         self.table_names = {"table": table.name, "own_table": t}
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
+        # With the lock, MySQL reads the current row, not the one that the caller's transaction saw first.
         self.read_claim = sql(
             f"SELECT state, fingerprint, token, expires_at <= {sent} AS has_ended FROM {t} "
             f"WHERE message_id = :key AND {counts()}" + (" LOCK IN SHARE MODE" if kind == "mysql" else "")
-            # Reads the current row, not the one that the caller's transaction saw first.
         )
         # A negative token marks the copy of a claim under its present key, which versions up to 0.7 have written.
         # On MySQL, a lock on the missing row would cover a gap, and block the claims of other messages.
