@@ -16,7 +16,7 @@ WAYS = {"blocking": BlockingJobs(jobs).run, "django": call_jobs}
 def bill(customer: str) -> None: ...
 
 
-@jobs.task("sign up")
+@jobs.task("sign-up")
 @jobs.once()
 def sign_up(way: str, outcome: str, job_id: str) -> None:
     async def change(jobs):
@@ -40,7 +40,7 @@ def check(run):
             run(job)
             assert (get_job(job.id).state, get_job(waiting.id).priority) == (state, priority), get_job(job.id)
             assert (workers_of(jobs).schedules.changes > before) is (outcome == "accepted")
-    names = [each.name for each in call_jobs(lambda jobs: jobs.schedules.all())]
+    names = [each.name for each in call_jobs(lambda jobs: jobs.schedules.all()) if not each.declared]
     assert names == ["blocking-accepted", "django-accepted"], names
 
 
@@ -56,4 +56,4 @@ def work_until_ended(job):
 class Harness(TestCase):
     def test_it_gives_the_result_of_a_worker(self):
         with TaskHarness() as harness:
-            check(lambda _: harness.run_until_idle())
+            check(lambda _: harness.advance(1))
