@@ -90,19 +90,23 @@ class Schedules:
         store = await self._runtime.joined_for_change("saves a schedule")
         now = await store.now()
         record = replace(record, edited_by=actor.by, edited_at=now)
+        reader = store
         refused = 0
         while True:
-            old = await store.schedule(name)
+            old = await reader.schedule(name)
             if name in self._declared.records or (old is not None and old.declared):
                 raise ConfigurationError(f"schedule {name!r} is declared in a program; edit it, or choose another name")
             if revision == 0 and old is not None:
                 raise ConfigurationError(f"schedule {name!r} exists already; edit it, or choose another name")
             if revision and (found := None if old is None else old.revision) != revision:
                 raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
-            change = await creation_of(record, store) if old is None else edit_of(old, record, now)
+            change = await creation_of(record, reader) if old is None else edit_of(old, record, now)
             change = replace(change, actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
-            if change.record.revision == refused:  # the snapshot of a caller's transaction lacks the newer one
-                raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
+            if change.record.revision == refused:  # The snapshot of a caller's transaction lacks the newer one.
+                if reader is (outside := await self._runtime.opened()):
+                    raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
+                reader = outside
+                continue
             if await store.save_schedule(change):
                 await self._wake_workers()
                 return self._redacted(change.record)

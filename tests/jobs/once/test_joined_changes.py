@@ -234,6 +234,23 @@ async def test_a_handler_edits_a_job_that_is_newer_than_its_snapshot(shop):
 
 
 @on_servers
+@pytest.mark.parametrize("saves_before", [0, 1])
+async def test_a_handler_replaces_a_schedule_that_is_newer_than_its_snapshot(shop, saves_before):
+    bill = bill_task(shop.jobs)
+    for _ in range(saves_before):
+        await subscribe(shop.jobs, bill, "amy")
+
+    async def sign_up(label: str, session: AsyncSession = shop.session):
+        await session.execute(sa.text("SELECT * FROM entries"))
+        await asyncio.create_task(subscribe(shop.jobs, bill, "amy", "@daily"), context=Context())
+        await subscribe(shop.jobs, bill, "amy", "@weekly")
+        shop.calls.append(await schedules(shop.jobs))
+
+    await deliver(shop, sign_up)
+    assert shop.calls == [await schedules(shop.jobs)] == [{"amy": "@weekly"}]
+
+
+@on_servers
 async def test_a_call_from_another_thread_and_a_pause_stand_alone(shop):
     bill = bill_task(shop.jobs)
 
