@@ -193,7 +193,6 @@ async def test_a_repeat_that_fails_fails_the_test(app, failure, options):
             await send_and_run(h, 1)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("is_ordered", [False, True])
 @pytest.mark.parametrize(("until", "charges"), [(Until.STARTED, 2), (Until.DONE, 2), (86_400, 1)])
 async def test_a_message_comes_again_after_its_job_has_freed_its_key(app, jobs, is_ordered, until, charges):
@@ -204,7 +203,7 @@ async def test_a_message_comes_again_after_its_job_has_freed_its_key(app, jobs, 
         await charge.options(dedupe=Dedupe(message.id, until=until)).enqueue(message.payload)
 
     app.work(jobs, "default")
-    ledger = app.ordered("ledger", int, partitions=1) if is_ordered else None
+    ledger = app.ordered("ledger", int).partitions(1) if is_ordered else None
     (ledger.consume() if is_ordered else app.consume("in", int))(order)
     async with MessageHarness(app, crashes=True) as h:
         await (ledger.send(500, key="amy") if is_ordered else h.mq.send("in", 500))
@@ -212,6 +211,7 @@ async def test_a_message_comes_again_after_its_job_has_freed_its_key(app, jobs, 
         assert [job.state for job in h.enqueued(charge)] == ["succeeded"] * charges
 
 
+@pytest.mark.full
 async def test_crashes_end_after_a_thousand(app, caplog):
     @app.consume("in", int)
     async def handle(number: int) -> None: ...
