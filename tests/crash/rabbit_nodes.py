@@ -6,14 +6,14 @@ from contextlib import ExitStack
 import pytest
 
 from tests.conftest import StartRabbitMQ
-from tests.services import LocalRabbitMQ, RabbitMQ
+from tests.services import CannotBeHad, LocalRabbitMQ, RabbitMQ
 
 
 @pytest.fixture
 def cluster(start_rabbitmq: StartRabbitMQ) -> Iterator[list[RabbitMQ]]:
     first = start_rabbitmq()
     if not isinstance(first, LocalRabbitMQ):
-        pytest.skip("a cluster needs the rabbitmq-server of this machine")
+        raise CannotBeHad("a cluster needs the rabbitmq-server of this machine", packages=["rabbitmq-server"])
     with ExitStack() as stack:
         nodes: list[RabbitMQ] = [first]
         for _ in range(2):

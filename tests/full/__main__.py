@@ -5,6 +5,7 @@ import subprocess
 import sys
 import time
 from argparse import ArgumentParser
+from itertools import pairwise
 
 from tests.full.parts import PARTS, Part
 from tests.full.record import Record
@@ -32,11 +33,16 @@ def run_part(part: Part, options: list[str]) -> int:
         print(reason, file=sys.stderr)
         return 1
     arguments = options if has_path(options) else [*part.arguments(), *options]
-    return run_pytest(arguments, servers | {"ACEMQ_REQUIRE_SERVICES": "1"})  # A skipped test has not passed.
+    # Neither a missing server nor an option of the shell may leave tests out of a part that then counts as passed.
+    return run_pytest(arguments, servers | {"ACEMQ_REQUIRE_SERVICES": "1", "PYTEST_ADDOPTS": ""})
 
 
 def has_path(options: list[str]) -> bool:
-    return any(each.startswith("tests") for each in options)
+    """A path right after `--ignore` or `--deselect` is its value."""
+    return any(
+        each.startswith("tests") and before not in ("--ignore", "--deselect")
+        for before, each in pairwise(["", *options])
+    )
 
 
 def run_and_record(name: str, record: Record) -> None:

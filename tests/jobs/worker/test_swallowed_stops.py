@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import shutil
 import signal
 import sys
 from contextlib import suppress
@@ -10,6 +9,7 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
+from uv import find_uv_bin
 
 from acemq import Ack, Depends, JobStoppedError
 from acemq.jobs import Failure, JobContext
@@ -47,9 +47,8 @@ async def test_except_exception_does_not_swallow_a_stop(tmp_path):
 
 @pytest.mark.full
 @pytest.mark.timeout(1_200)
-@pytest.mark.skipif(not shutil.which("uv"), reason="needs uv")
 async def test_fifty_deploys_under_uv_run_leave_no_job_half_done_or_dead(tmp_path):
-    launcher = ("uv", "run", "--no-project", "--offline", "--python", sys.executable, "python", "-m", "acemq")
+    launcher = (find_uv_bin(), "run", "--no-project", "--offline", "--python", sys.executable, "python", "-m", "acemq")
     command = (*launcher, "jobs", "work", "tests.jobs.newsletters:jobs", "default", "--drain", "5.1s")
     environment = os.environ | {"NEWSLETTERS": str(tmp_path), "UV_CACHE_DIR": str(tmp_path / "uv")}
     (jobs, tasks), handles = program(tmp_path), []
