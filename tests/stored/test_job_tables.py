@@ -140,7 +140,7 @@ async def test_a_user_that_does_not_own_the_tables_is_told_the_command(url):
     user = sa.make_url(url).database
     execute(url, f"CREATE USER {user} PASSWORD 'x'", f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {user}")
     store = DbJobStore(changed(url, username=user, password="x"), create_schema=True)
-    with pytest.raises(SchemaMissingError, match=r"its upgrade has failed: .*owner.* run `acemq tables create"):
+    with pytest.raises(SchemaMissingError, match=r"an upgrade, which has failed: .*owner.* run `acemq tables create"):
         await store.open()
     await store.close()
     assert contents(url) == before

@@ -3,6 +3,7 @@
 import sys
 from types import ModuleType, SimpleNamespace
 from typing import get_protocol_members
+from unittest.mock import create_autospec
 
 import pytest
 from typer.testing import CliRunner
@@ -63,7 +64,7 @@ class WithEverydayNames(FiveMethods):
     def _own(self):
         raise AssertionError("acemq has called a method that is not meant for it")
 
-    close = create = check = status = purge = find = cancel = release = listen = advance = _own
+    close = create = check = status = purge = find = cancel = release = listen = advance = discard = _own
 
 
 OWN_STORES = pytest.mark.parametrize("kind", [FiveMethods, Declared, WithEverydayNames])
@@ -185,3 +186,20 @@ def test_the_store_in_sql_has_all_that_a_table_needs():
     """Otherwise it would lose all of these calls, and no error would say so."""
     store = DbOutboxStore("sqlite:///never-opened.db")
     assert [name for name in get_protocol_members(OutboxTable) if not hasattr(store, name)] == []
+
+
+async def test_an_add_without_a_result_has_written_its_record(mq):
+    class Writing(FiveMethods):
+        async def add(self, record, within):
+            added.append(record.id)
+
+        add_sync = add
+
+    added = []
+    record = await mq.outbox(Writing()).bind(None).send("orders", 1)
+    assert (record.is_written, added) == (True, [record.id])
+
+
+@pytest.mark.parametrize("kind", [DbOutboxStore, MemoryOutboxStore])
+async def test_a_mock_of_an_included_store_is_accepted(mq, kind):
+    assert mq.outbox(store := create_autospec(kind, instance=True)).store is store

@@ -32,6 +32,8 @@ from .upgrade_waits import SHORT_WAIT_SECONDS, UpgradeWaits
 
 log = logging.getLogger("acemq")
 
+NEEDS_UPGRADE = "needs an upgrade"
+"""The words by which `acemq tables` tells an outdated table from a missing one."""
 MAX_TRIES = 60
 """Waits for a table in use. With their pauses, they take two to three minutes."""
 _DONE_BY_ANOTHER = ("42701", "42P07", "42704", "XX000", "1060", "1061", "1")

@@ -22,13 +22,18 @@ def check_job_store(store: object) -> None:
     kind = type(store).__name__
     missing = missing_members(store, JobStore)
     if "insert" in missing and "capabilities" in missing:
+        if JobStore in type(store).__mro__:
+            raise ConfigurationError(
+                f"the job store {kind} has only the empty methods that it inherits from JobStore, "
+                "and they hide any `__getattr__`; define the methods, or remove that base class"
+            )
         raise ConfigurationError(f"store must be a job store, not {kind}: Jobs(DbJobStore(engine))")
     if "capabilities" not in missing:
         capabilities = cast("JobStore", store).capabilities
-        if capabilities.transactional:
+        if capabilities.transactional is True:  # A mock has a mock here.
             missing += missing_members(store, TransactionalJobWriter)
             missing += missing_members(store, TransactionalSignals)
-        if capabilities.starts_at_fetch:
+        if capabilities.starts_at_fetch is True:
             missing += missing_members(store, StartingFetches)
     if missing:
         raise ConfigurationError(

@@ -14,6 +14,7 @@ from sqlalchemy import MetaData
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
+from acemq._drivers.sql.upgrades import NEEDS_UPGRADE
 from acemq.app import App, program_of
 from acemq.app.tables import add_tables, message_tables
 from acemq.core.clock import Duration, check_duration
@@ -26,7 +27,6 @@ from acemq.ops.setup.databases import reaching
 from acemq.ops.setup.sequences import sequences_behind
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 from acemq.stores.sql.held import DbHeldStore
-from acemq.stores.sql.store_engine import NEEDS_UPGRADE
 
 _STORES: dict[str, type[Any]] = {
     "jobs": DbJobStore,

@@ -26,7 +26,7 @@ log = logging.getLogger("acemq")
 async def add_or_keep(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs) -> bool:
     """Return whether the record is written as it is. A store that cannot keep a doubtful one raises its error."""
     try:
-        if await store.add(record, within):
+        if await store.add(record, within) is not False:
             return True
         await _check_opaque(record, store, within, codecs)
     except IdempotencyConflictError:
@@ -40,7 +40,7 @@ async def add_or_keep(record: OutboxRecord, store: OutboxWriter, within: Any, co
 def add_or_keep_sync(record: OutboxRecord, store: OutboxWriter, within: Any, codecs: Codecs | None) -> bool:
     """Without the `codecs` of the record, an opaque body counts as the same."""
     try:
-        if store.add_sync(record, within):
+        if store.add_sync(record, within) is not False:
             return True
         if codecs is not None:
             _check_opaque_sync(record, store, within, codecs)

@@ -45,6 +45,7 @@ class MemoryOutboxStore:
     """An outbox in memory, for tests only: it joins no transaction, and a restart loses its records."""
 
     name = "memory"
+    max_attempts = MAX_ATTEMPTS
 
     def __init__(
         self, *, max_attempts: int = MAX_ATTEMPTS, lease: Duration = RELAY_LEASE, clock: Clock = DEFAULT_CLOCK

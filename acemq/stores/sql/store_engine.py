@@ -27,15 +27,13 @@ from acemq._drivers.sql.isolation import begin_at
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
-from acemq._drivers.sql.upgrades import find_parts, is_added
+from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores.sql.kept_connection import KeptConnection
 
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
-NEEDS_UPGRADE = "needs an upgrade"
-"""The words by which `acemq tables` tells an outdated table from a missing one."""
 
 NOW_MILLISECONDS: dict[DatabaseKind, str] = {
     "postgresql": f"({POSTGRESQL.statement_now} / 1000)",

@@ -1,6 +1,7 @@
 """A job store that lacks a part of the port is refused before any work, with the names of what it lacks."""
 
 from typing import get_protocol_members
+from unittest.mock import AsyncMock
 
 import pytest
 from msgspec.structs import replace
@@ -104,3 +105,16 @@ def test_another_kind_of_value_gets_no_list_and_is_not_shown():
     with pytest.raises(ConfigurationError, match="store must be a job store, not bytes") as refused:
         Jobs(b"postgresql://amy:secret@db/shop")
     assert "secret" not in str(refused.value)
+
+
+def test_a_wrapper_is_told_that_the_protocol_hides_its_forwarding():
+    class Wrapper(JobStore):
+        def __getattr__(self, name):
+            return getattr(MemoryJobStore(), name)
+
+    with pytest.raises(ConfigurationError, match="Wrapper has only the empty methods"):
+        Jobs(Wrapper())
+
+
+def test_a_mock_is_accepted():
+    assert Jobs(store := AsyncMock(spec=JobStore)).store is store

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
-from acemq._drivers.sql.upgrades import find_parts, is_added
+from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added
 from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
@@ -53,9 +53,9 @@ class Found(msgspec.Struct, frozen=True):
 
     def outdated_error(self, failure: Exception | None = None) -> SchemaMissingError:
         """`failure` says why the store's own upgrade has failed."""
-        reason = f"the table {self.outdated[0].fullname!r} is from an older release"
+        reason = f"the table {self.outdated[0].fullname!r} is from an older release, and {NEEDS_UPGRADE}"
         if failure is not None:
-            reason += f", and its upgrade has failed: {failure}"
+            reason += f", which has failed: {failure}"
         return SchemaMissingError(
             f"{reason}. Upgrade the tables: run `acemq tables create --only jobs --app module:app` "
             "(or --database URL), `manage.py migrate` in Django, or a new migration from `store.tables()`"

@@ -96,6 +96,10 @@ class DbOutboxStore(OutboxOperatorCalls, DeferrableStore):
     `commit()` that has raised.
     """
 
+    # With values in the class, a mock that has it as its spec is a whole store.
+    name = "acemq_outbox"
+    max_attempts = MAX_ATTEMPTS
+
     _refuse = advising(_ADVICE)
 
     def __init__(

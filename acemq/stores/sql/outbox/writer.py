@@ -9,6 +9,7 @@ from weakref import WeakSet
 from sqlalchemy import RootTransaction, TextClause
 
 from acemq._drivers.sql.dialects import DatabaseKind
+from acemq._drivers.sql.upgrades import NEEDS_UPGRADE
 from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core.envelope import to_millis
 from acemq.errors import AcemqError, TopologyError
@@ -17,7 +18,6 @@ from acemq.stores.outbox import id_taken_error, other_message_error
 from acemq.stores.sql.outbox.headers import encode_headers
 from acemq.stores.sql.outbox.inserts import KeyLocks, OutboxInserts
 from acemq.stores.sql.outbox.statements import DELAYED, SLOT_RANGES, text_parameter, waiting_key
-from acemq.stores.sql.store_engine import NEEDS_UPGRADE
 
 type Execute = Callable[[TextClause, dict[str, Any]], int | None]
 """Runs a statement. Returns the number of rows that it has changed or found, or `None` if MySQL has refused an id."""
