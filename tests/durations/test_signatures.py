@@ -38,7 +38,6 @@ INTERNAL = {
     *("DbIdempotencyStore.claim_request", "DbIdempotencyStore.claim_request_sync"),
     *("DbOutboxStore.postpone", "MemoryOutboxStore.postpone"),
     *("DbIdempotencyStore.claim_new_on", "DbIdempotencyStore.renew_apart", "RedisIdempotencyStore.renew_apart"),
-    *("DbJobStore.hold_group", "RedisJobStore.hold_group", "WorkerOperations.hold_group"),
 }
 """Constructors and methods that only acemq calls."""
 
