@@ -136,7 +136,8 @@ class DjangoWork:
         """Let the watch of the database, if it has one, limit the time of the statements in the block."""
         if (watch := watches.get(self._alias)) is None:
             return nullcontext(NO_MARK)
-        return watch.claiming(watch.state_of(self._database.connection))
+        claiming: AbstractContextManager[ClaimMark] = watch.claiming(watch.state_of(self._database.connection))
+        return claiming
 
     async def drop_connection(self) -> None:
         await self.roll_back()
