@@ -138,12 +138,12 @@ class BodyScenarios(Hooks):
     async def test_c031_the_largest_size(self, workbench: Workbench) -> None:
         queue = await workbench.queue()
         limit = workbench.capabilities.max_message or 0
-        refused = await workbench.publish_one(outgoing(queue, b"x" * (limit + 1)))
+        # The length of the message id counts, too, so all have the same one.
+        refused = await workbench.publish_one(outgoing(queue, b"x" * (limit + 1), message_id="largest"))
         assert isinstance(refused.error, MessageTooLarge)
         beside = refused.error.size - limit - 1  # bytes that count besides the body
         for size, outcome in ((limit - beside, Published.ROUTED), (limit - beside + 1, Published.REFUSED)):
-            result = await workbench.publish_one(outgoing(queue, b"x" * size))
-            # The length of the message id counts, too.
+            result = await workbench.publish_one(outgoing(queue, b"x" * size, message_id="largest"))
             assert result.outcome is outcome, (size, result)
             if isinstance(result.error, MessageTooLarge):
                 assert (result.error.size, result.error.limit) == (limit + 1, limit)
