@@ -5,7 +5,7 @@ notes the latest end that it has deleted for each queue, which is the *horizon* 
 horizon has lost no claim. An older one may be a duplicate, and runs only if a person forces it.
 
 A message that was sent after the end of a claim with its id and body is a *late repeat*, or new work. Only `retention=`
-says which. Without it, that message needs force, too.
+says which. Without it, that message needs a force of its own: one for age lifts only the horizon.
 """
 
 from datetime import timedelta
@@ -37,8 +37,8 @@ class MessageArrival(msgspec.Struct, frozen=True):
     sent_at: int
     waits_since: int
     """The time of sending, or the later one at which a person has forced the message."""
-    forced_at: int = 0
-    """A force counts only against the claims that had ended by then, so a copy of the forced message cannot run."""
+    repeat_forced_at: int = 0
+    """When it was forced as a late repeat. It passes only claims that had ended by then, so its copy cannot run."""
 
     @staticmethod
     def of(message: Message[Any], key_kind: KeyKind) -> MessageArrival:
@@ -49,8 +49,9 @@ class MessageArrival(msgspec.Struct, frozen=True):
             sent_at = SENT_NOW if delivery.enqueued_at is None else to_millis(delivery.enqueued_at)
         source = SHARED_SOURCE if key_kind is KeyKind.SHARED else source_of(message.declared_queue, message.reader)
         if h.FORCED_AT in headers and _is_forced_for(message.reader, headers):
-            forced_at = max(h.integer(headers[h.FORCED_AT]) or 0, 0)
-            return MessageArrival(source, sent_at, max(sent_at, forced_at), forced_at)
+            forced_at = h.integer(headers[h.FORCED_AT]) or 0
+            repeat_forced_at = h.integer(headers.get(h.FORCED_REPEAT_AT)) or 0
+            return MessageArrival(source, sent_at, max(sent_at, forced_at), max(repeat_forced_at, 0))
         return MessageArrival(source, sent_at, sent_at)
 
     def may_be_behind_horizon(self, token: int) -> bool:

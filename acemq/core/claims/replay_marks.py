@@ -47,8 +47,8 @@ _ADVICE = {
         "raise max_wait of the inbox"
     ),
     LATE_REPEAT: (
-        "If it is a repeat, purge it. If it is new work, replay it with force. To decide for all such messages, pass "
-        "retention= to once() or Idempotency(): a repeat is skipped within that time, and runs after it"
+        "If its work is done, purge it. If it is new work, replay it with force. To decide for all such messages, "
+        "pass retention= to once() or Idempotency(): a repeat is skipped within that time, and runs after it"
     ),
 }
 
@@ -77,10 +77,15 @@ class Doubt(msgspec.Struct, frozen=True):
         return str(uuid.uuid5(_FORCED_IDS, json.dumps([id, self.detail]))) if self.kind == OTHER_BODY else id
 
     def forced_headers(self, forced_at: int) -> dict[str, HeaderValue]:
-        """Return the headers by which a message passes the claims that have ended by this time, or were deleted."""
+        """Return the headers by which a message passes the horizon, and a late repeat also an ended claim."""
         if self.kind not in (TOO_OLD, LATE_REPEAT):
             return {}
-        return {h.FORCED_AT: forced_at, h.FORCED_FOR: self.detail} if self.detail else {h.FORCED_AT: forced_at}
+        headers: dict[str, HeaderValue] = {h.FORCED_AT: forced_at}
+        if self.kind == LATE_REPEAT:
+            headers[h.FORCED_REPEAT_AT] = forced_at
+        if self.detail:
+            headers[h.FORCED_FOR] = self.detail
+        return headers
 
 
 def doubt_of(headers: Headers) -> Doubt | None:

@@ -10,7 +10,7 @@ from acemq import FatalError, PartitionFailure
 from acemq.testing import MessageHarness
 from tests.patterns.held_bank import HeldBank
 from tests.patterns.ordered.test_old_backlog import ledger_with
-from tests.support.old_messages import age_claims
+from tests.support.old_messages import age_claims, purge_old_claim, send_old
 
 
 @pytest.fixture
@@ -39,6 +39,25 @@ async def test_the_partition_goes_on_and_a_forced_replay_runs_it(engine, form, m
     if form == "batches":
         booked = [entry for batch in booked for entry in batch]
     assert booked == ["a1", "a2", "a3", "a1"]
+
+
+@pytest.mark.parametrize("form", ["once", "idempotency"])
+async def test_a_force_for_age_does_not_run_the_late_repeat_in_its_backlog(engine, form):
+    await purge_old_claim(engine, "ledger")
+    app, ledger, booked = await ledger_with(engine, form)
+    async with MessageHarness(app, at=datetime.now(UTC)) as h:
+        await ledger.send("a1", message_id="m-a1")
+        await h.advance(1)
+        await age_claims(engine)
+        await send_old(ledger, "b1")
+        await ledger.send("a1", message_id="m-a1")
+        await h.advance(5)
+        (await ledger.declared()).resume(0, force=True)
+        await h.advance(5)
+        assert booked == ["a1", "b1"]
+        assert (await h.mq.replay("ledger.0.parked").run(force=True)).replayed == 1
+        await h.advance(5)
+    assert booked == ["a1", "b1", "a1"]
 
 
 async def test_it_holds_no_key(engine):

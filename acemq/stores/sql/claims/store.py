@@ -394,7 +394,7 @@ class DbIdempotencyStore(TableStore):
             "fingerprint": check.note if fingerprint is None and check is not None else fingerprint,
             "source": None if arrival is None else arrival.source,
             "sent": sent_at,
-            "handled_since": sent_at if arrival is None or check is None else min(sent_at, arrival.forced_at),
+            "handled_since": sent_at if arrival is None or check is None else min(sent_at, arrival.repeat_forced_at),
         }
 
     def _claim_in_transaction(self, connection: Connection, given: dict[str, Any], request: ClaimRequest) -> OnceClaim:
