@@ -52,7 +52,10 @@ _PERSONAL_FIELDS = ("tag", "created_by", "group", "lock", "error")
 
 
 class DeadJobs:
-    """`Jobs.dead`: the jobs that have ended without success. `record.reason.next_step` says what to do about one."""
+    """`Jobs.dead`: the jobs that have ended without success. `record.reason.next_step` says what to do about one.
+
+    A change takes effect at once, also under `once`, so that the next page shows it.
+    """
 
     def __init__(self, runtime: JobRuntime) -> None:
         self._runtime = runtime
@@ -93,10 +96,8 @@ class DeadJobs:
         actor = actor_of(by)
         edit = JobEdit(id=check_id(job_id), revision=check_count("revision", revision), note=check_note(note))
         edit = await with_arguments(self._runtime, edit, arguments, unchecked=unchecked)
-        store = await self._runtime.joined_for_change("edits a job")
-        record = await store.edit_dead(edit, actor)
-        self._runtime.note_changed([job_id])
-        return readable(record, self._runtime.tasks)
+        store = await self._runtime.opened_apart("edits a dead job")
+        return readable(await store.edit_dead(edit, actor), self._runtime.tasks)
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue(
@@ -122,7 +123,8 @@ class DeadJobs:
         actor = actor_of(by)
         if (repeat := await self._plan_repeat(job_id, repeat_step)) is None:
             return Acted(skipped={"gone": 1})
-        return await self._requeue([job_id], replace(how, repair=repeat.repair()), actor)
+        store = await self._runtime.opened_apart("requeues a job")
+        return await store.requeue([job_id], replace(how, repair=repeat.repair()), actor)
 
     async def steps_after(self, job_id: str, step: str | Sequence[str]) -> list[TimelineEntry]:
         """Return the steps and waits that have followed a failed step of a dead job, without their results.
@@ -156,7 +158,8 @@ class DeadJobs:
         `per_second` spreads their due times.
         """
         how = check_requeue(inspected, delay, priority, per_second)
-        return await self._requeue(check_ids(ids), how, actor_of(by))
+        checked = check_ids(ids), how, actor_of(by)
+        return await (await self._runtime.opened_apart("requeues a job")).requeue(*checked)
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def requeue_matching(
@@ -182,9 +185,9 @@ class DeadJobs:
             raise ConfigurationError("the filter is empty; to requeue all dead jobs, give JobFilter(until=now)")
         actor = with_filter(actor_of(by), match)
         how = check_requeue(inspected, delay, priority, per_second)
-        store = await self._runtime.opened()
+        store = await self._runtime.opened_apart("requeues a job")
         found, cancelled = await jobs_to_requeue(store, match, sys.maxsize)
-        acted = await self._requeue_in_order(found, how, actor)
+        acted = await _requeue_in_order(store, found, how, actor)
         return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(cancelled=cancelled)))
 
     @needs_await("BlockingJobs(jobs).run(…)")
@@ -208,39 +211,17 @@ class DeadJobs:
         actor = with_filter(actor_of(by), match)
         how = check_requeue(inspected, delay, priority, per_second)
         check_count("most", most, most=EXACT_COUNT)
-        store = await self._runtime.opened()
+        store = await self._runtime.opened_apart("requeues a job")
         found = await newest_jobs(store, Place.DEAD, match, most)
         skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
-        acted = await self._requeue_in_order(found, how, actor)
+        acted = await _requeue_in_order(store, found, how, actor)
         return replace(acted, skipped=dict(skipped + Counter(acted.skipped)))
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
-        ids = check_ids(what)
-        actor = actor_of(by)
-        store = await self._runtime.joined_for_change("deletes a job")
-        acted = await store.purge(Place.DEAD, ids, actor)
-        self._runtime.note_changed(ids if acted.affected else ())
-        return acted
-
-    async def _requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
-        store = await self._runtime.joined_for_change("requeues a job")
-        acted = await store.requeue(ids, how, actor)
-        self._runtime.note_changed(ids if acted.affected else ())
-        return acted
-
-    async def _requeue_in_order(self, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:
-        """All ids were read before, so a job that fails again meanwhile is not requeued twice."""
-        ids = [id for _, id in sorted(found)]
-        total = Acted()
-        for start in range(0, len(ids), JOBS_PER_TRANSACTION):
-            acted = await self._requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
-            skipped = Counter(total.skipped) + Counter(acted.skipped)
-            total = Acted(
-                affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
-            )
-        return total
+        checked = check_ids(what), actor_of(by)
+        return await (await self._runtime.opened_apart("purges a job")).purge(Place.DEAD, *checked)
 
 
 def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:
@@ -248,6 +229,19 @@ def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:
     given = {name: "…" if name in _PERSONAL_FIELDS else value for name, value in asdict(match).items() if value}
     parts = [f"{name}{'~' if name == 'error' else '='}{value}" for name, value in given.items()]
     return replace(actor, request=actor.request or cut(" and ".join((*parts, *further)), NOTE_LIMIT) or None)
+
+
+async def _requeue_in_order(store: JobStore, found: list[tuple[datetime, str]], how: Requeue, actor: Actor) -> Acted:
+    """All ids were read before, so a job that fails again meanwhile is not requeued twice."""
+    ids = [id for _, id in sorted(found)]
+    total = Acted()
+    for start in range(0, len(ids), JOBS_PER_TRANSACTION):
+        acted = await store.requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
+        skipped = Counter(total.skipped) + Counter(acted.skipped)
+        total = Acted(
+            affected=total.affected + acted.affected, skipped=dict(skipped), sample=total.sample or acted.sample
+        )
+    return total
 
 
 async def cancelled_among(store: JobStore, match: JobFilter, jobs: Sequence[JobRecord]) -> set[str]:

@@ -40,13 +40,13 @@ class Queues:
     async def pause(self, name: str, *, by: str | Actor, note: str = "") -> bool:
         """Start no more jobs of the queue, while running ones continue. Returns `False` if it was paused already."""
         checked = check_job_name("queue", name), actor_of(by), check_note(note)
-        return await self._change(name, partial((await self._runtime.opened()).pause, *checked))
+        return await self._change(name, partial((await self._store_to_change()).pause, *checked))
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def resume(self, name: str, *, by: str | Actor) -> bool:
         """End a pause. Returns `False` if the queue was not paused."""
         checked = check_job_name("queue", name), actor_of(by)
-        return await self._change(name, partial((await self._runtime.opened()).resume, *checked))
+        return await self._change(name, partial((await self._store_to_change()).resume, *checked))
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def cap(self, name: str, most: int | None, *, revision: int | None = None, by: str | Actor = "code") -> int:
@@ -61,7 +61,7 @@ class Queues:
             check_count("revision", revision)
         check_job_name("queue", name)
         actor = actor_of(by)
-        store = await self._runtime.opened()
+        store = await self._store_to_change()
         if revision is None:
             return await self._change(name, partial(_set_cap, store, name, most, actor))
         return await self._change(name, partial(store.cap, name, most, revision, actor))
@@ -76,7 +76,7 @@ class Queues:
             check_count("most", most)
         check_job_name("queue", name)
         actor = actor_of(by)
-        store = await self._runtime.opened()
+        store = await self._store_to_change()
         return await self._change(name, partial(store.cap_groups, name, most, actor))
 
     async def groups(self, name: str, most: int = 10) -> list[GroupView]:
@@ -95,7 +95,7 @@ class Queues:
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
         if rate is not None:
             check_count("starts", rate.starts, most=MAX_STARTS_OF_QUEUE)
-        return await self._change(name, partial((await self._runtime.opened()).limit, *checked))
+        return await self._change(name, partial((await self._store_to_change()).limit, *checked))
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def keep(self, name: str, *, done: Duration | None, dead: Duration | None, by: str | Actor) -> None:
@@ -107,7 +107,10 @@ class Queues:
         dead = optional_duration("dead", dead)
         Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
-        await self._change(name, partial((await self._runtime.opened()).keep, *checked))
+        await self._change(name, partial((await self._store_to_change()).keep, *checked))
+
+    async def _store_to_change(self) -> JobStore:
+        return await self._runtime.opened_apart("changes a queue")
 
     async def _change[T](self, name: str, change: Callable[[], Awaitable[T]]) -> T:
         """A program may set up the queue of its task before the first worker has created it."""
@@ -154,7 +157,8 @@ class Breakers:
         """Hold the jobs of a task until `close()`. They lose no attempt. The task needs no `breaker=` for this."""
         name = check_job_name("task", task)
         actor = actor_of(by)
-        state = await (await self._runtime.opened()).force_breaker(name, True, actor)
+        store = await self._runtime.opened_apart("changes a breaker")
+        state = await store.force_breaker(name, True, actor)
         if others := self._other_names(name):
             await follow_operators(self._runtime.store, [(name, *others)])
         return state
@@ -164,7 +168,8 @@ class Breakers:
         """Let the jobs of a task run again, whether failures or an operator opened its breaker."""
         name = check_job_name("task", task)
         actor = actor_of(by)
-        state = await (await self._runtime.opened()).force_breaker(name, False, actor)
+        store = await self._runtime.opened_apart("changes a breaker")
+        state = await store.force_breaker(name, False, actor)
         for other in self._other_names(name):
             await self._runtime.store.force_breaker(other, False, actor)
         return state

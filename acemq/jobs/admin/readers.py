@@ -65,7 +65,13 @@ class JobReader:
         """Return at most 200 jobs, the newest first. Pass `page.next` as `after` for the next ones."""
         checked = check_choice("place", place, Place), check_filter(match), after, _check_page(after, most)
         page = await read_page(await self._runtime.opened(), *checked)
-        return Page([readable(record, self._runtime.tasks) for record in page.rows], page.next)
+        return Page([await self._current(record) for record in page.rows], page.next)
+
+    async def _current(self, listed: JobRecord) -> JobRecord:
+        """A list has only committed rows, but the caller's `once` may have edited one."""
+        if self._runtime.has_changed(listed.id) and (changed := await self._runtime.get(listed.id)) is not None:
+            return changed
+        return readable(listed, self._runtime.tasks)
 
     async def count(self, place: Place, match: JobFilter = ALL) -> Count:
         """Count jobs, exactly up to 10,000."""
@@ -99,7 +105,7 @@ class JobReader:
     async def reveal(self, job_id: str, *, by: str | Actor) -> JobRecord | None:
         """Return a job with the arguments that its task redacts. The audit records each such call."""
         checked = check_id(job_id), actor_of(by)
-        record = await (await self._runtime.opened()).reveal(*checked)
+        record = await (await self._runtime.opened_apart("reveals a job")).reveal(*checked)
         return None if record is None else revealed(record, self._runtime.tasks)
 
     async def saga(self, job_id: str) -> SagaProgress | None:

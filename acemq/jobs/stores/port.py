@@ -429,7 +429,7 @@ class JoiningJobStore(Protocol):
     def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
         """Give `call` a store whose methods never suspend, and read and write in the transaction.
 
-        It needs the methods of schedules and of dead jobs, and `now`, `get`, `audit` and `edit`.
+        It needs the methods of schedules, and `now`, `get`, `audit` and `edit`.
         """
         ...
 

@@ -23,7 +23,7 @@ from acemq.core.clock import Clock, sleep
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER, DirectCallWatcher
 from acemq.core.run_transaction import RunTransaction
 from acemq.engine.telemetry import Reporter
-from acemq.errors import LoopError, StoreError, StoreUnavailableError
+from acemq.errors import FatalError, LoopError, StoreError, StoreUnavailableError
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
@@ -210,8 +210,22 @@ class JobRuntime:
 
     async def joined_if_changed(self, job_id: str) -> JobStore:
         """Return the store for reading a job. The snapshot of a transaction could lack the changes of others."""
+        return await (self.joined() if self.has_changed(job_id) else self.opened())
+
+    async def opened_apart(self, what: str) -> JobStore:
+        """Return the store for a change that never joins the caller's `once`, such as "changes a queue"."""
+        joined = self.transaction_to_join()
+        if joined is not None and joined.is_open and self.store.name == "sqlite":
+            raise FatalError(
+                f"{joined.name!r} {what} outside of the transaction of once(), which would wait for its own lock on "
+                "SQLite; make that call in a task without once(), and enqueue that task here"
+            )
+        return await self.opened()
+
+    def has_changed(self, job_id: str) -> bool:
+        """Whether the transaction of the caller's `once` has changed this job."""
         joined = self._usable_transaction()
-        return await (self.joined() if joined is not None and job_id in joined.changed_jobs else self.opened())
+        return joined is not None and job_id in joined.changed_jobs
 
     def note_changed(self, ids: Iterable[str]) -> None:
         """Note jobs that a call of the `joined` store has changed."""

@@ -1,9 +1,10 @@
-"""Schedules, edits and dead jobs share the fate of the transaction of `once`, in a database and in a harness."""
+"""Schedules and edits share the fate of the transaction of `once`, in a database and in a harness."""
 
 import asyncio
 from contextlib import suppress
 from contextvars import Context
 from datetime import timedelta
+from functools import partial
 
 import pytest
 import sqlalchemy as sa
@@ -131,26 +132,57 @@ async def test_a_job_is_edited_only_if_the_handler_commits(shop, bill, kind):
 
 
 @on_each_database
-async def test_dead_jobs_change_only_if_the_handler_commits(shop, bill):
-    edited, matching, purged = [await bill.options(delay=3600, tags=[tag]).enqueue("amy") for tag in "abc"]
-    for each in (edited, matching, purged):
-        await each.cancel()
+async def test_a_page_shows_the_handlers_own_edit(shop, bill):
+    job = await bill.options(delay=3600).enqueue("amy")
 
-    async def mend(jobs):
-        revision = (await jobs.dead.get(edited.id)).revision
-        await jobs.dead.edit(edited.id, revision=revision, arguments={"customer": "bob"}, by="shop")
-        assert (await jobs.dead.requeue(edited.id, by="shop")).affected == 1
-        assert (await jobs.dead.requeue_matching(JobFilter(tag="b", reason="cancelled"), by="shop")).affected == 1
-        assert (await jobs.dead.purge([purged.id], by="shop")).affected == 1
+    async def hurry(jobs):
+        while slow := [each for each in (await jobs.read.page(Place.ACTIVE)).rows if each.priority < 3]:
+            await jobs.edit(slow[0].id, revision=slow[0].revision, priority=3, by="shop")
 
-    async def seen():
-        records = [await each.get() for each in (edited, matching, purged)]
-        return [each and each.state for each in records], "bob" in records[0].payload
+    await run(shop, "async", hurry)
+    assert (await job.get()).priority == 3
 
-    await run(shop, "async", mend, DECLINED)
-    assert await seen() == (["dead", "dead", "dead"], False)
-    await run(shop, "async", mend)
-    assert await seen() == (["pending", "pending", None], True)
+
+@on_servers
+async def test_a_handler_purges_dead_jobs_until_none_is_left(shop):
+    bill = bill_task(shop.jobs)
+    for _ in range(2):
+        await (await bill.options(delay=3600, tags=["amy"]).enqueue("amy")).cancel()
+
+    async def forget(jobs):
+        while rows := (await jobs.dead.page(JobFilter(tag="amy"), most=1)).rows:
+            assert (await jobs.dead.purge([rows[0].id], by="shop")).affected == 1
+
+    await run(shop, "async", forget)
+    assert (await shop.jobs.dead.page()).rows == []
+
+
+@of_each_kind
+async def test_a_change_that_would_wait_for_the_handlers_own_lock_on_sqlite_is_refused(shop, kind):
+    dead = await bill_task(shop.jobs).options(delay=3600).enqueue("amy")
+    await dead.cancel()
+
+    async def change(jobs):
+        for call in (
+            partial(jobs.queues.pause, "default"),
+            partial(jobs.queues.resume, "default"),
+            partial(jobs.queues.cap, "default", 3),
+            partial(jobs.queues.cap_groups, "default", 3),
+            partial(jobs.queues.limit, "default", None),
+            partial(jobs.queues.keep, "default", done=None, dead=None),
+            partial(jobs.breakers.open, "bill"),
+            partial(jobs.breakers.close, "bill"),
+            partial(jobs.dead.edit, dead.id, revision=1, arguments={"customer": "bob"}),
+            partial(jobs.dead.requeue, dead.id),
+            partial(jobs.dead.purge, [dead.id]),
+            partial(jobs.read.reveal, dead.id),
+        ):
+            with pytest.raises(FatalError, match=r"own lock on SQLite; .* task without once"):
+                await call(by="shop")
+        shop.calls.append((await jobs.dead.page()).rows[0].id)
+
+    await run(shop, kind, change)
+    assert shop.calls == [dead.id]
 
 
 @on_each_database
