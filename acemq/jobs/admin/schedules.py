@@ -17,7 +17,14 @@ from acemq.errors import (
 )
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
 from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text, optional_span
-from acemq.jobs.schedules.declaring import DeclaredSchedules, check_comes_due, check_schedule, creation_of, edit_of
+from acemq.jobs.schedules.declaring import (
+    DeclaredSchedules,
+    check_comes_due,
+    check_schedule,
+    creation_of,
+    edit_of,
+    save_change,
+)
 from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.stores.rules import PAGE_LIMIT
@@ -101,13 +108,12 @@ class Schedules:
             if revision and (found := None if old is None else old.revision) != revision:
                 raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
             change = await creation_of(record, reader) if old is None else edit_of(old, record, now)
-            change = replace(change, actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
             if change.record.revision == refused:  # The snapshot of a caller's transaction lacks the newer one.
                 if reader is (outside := await self._runtime.opened()):
                     raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
                 reader = outside
                 continue
-            if await store.save_schedule(change):
+            if await save_change(store, change, actor, f"saved: {cron}, {zone}, {call.task}"):
                 await self._wake_workers()
                 return self._redacted(change.record)
             refused = change.record.revision
@@ -152,8 +158,7 @@ class Schedules:
         if cron is not None or zone is not None:
             check_comes_due(new, now)
         detail = "; ".join(f"{option}: {getattr(old, option)} → {value}" for option, value in changed.items())
-        change = replace(edit_of(old, new, now), actor=actor, detail=detail)
-        if old.revision != revision or not await store.save_schedule(change):
+        if old.revision != revision or not await save_change(store, edit_of(old, new, now), actor, detail):
             raise await self._stale(name, revision)
         await self._wake_workers()
         return await self.get(name)

@@ -25,13 +25,14 @@ from acemq.errors import (
 )
 from acemq.jobs.cron import Cron
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER, VERSION_HEADER
-from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
-from acemq.jobs.schedules.planning import cron_of, unrecorded_times
+from acemq.jobs.limits import actor_of, check_all, check_choice, check_job_name, check_span
+from acemq.jobs.schedules.planning import cron_of, passed_over_text, unrecorded_times
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
 from acemq.jobs.tasks.enqueueing import check_cost
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Call
+from acemq.jobs.values import Actor
 from acemq.jobs.values.schedules import (
     REMOVED_AT,
     Misfire,
@@ -98,7 +99,7 @@ class DeclaredSchedules:
     async def apply(self, declared: ScheduleRecord, change: ScheduleChange | None) -> None:
         """Save the change for a declaration. If another program was faster, compare with what that has stored."""
         store = self._runtime.store
-        while change is not None and not await store.save_schedule(change):
+        while change is not None and not await save_change(store, change):
             change = await self.change_for(declared, await store.schedule(declared.name))
 
     async def change_for(self, declared: ScheduleRecord, stored: ScheduleRecord | None) -> ScheduleChange | None:
@@ -230,11 +231,26 @@ def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange
 
 
 def edit_of(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> ScheduleChange:
-    """Like `change_of`, but other times count from the first overdue time of the old version, if it has one."""
+    """Like `change_of`, but other times count from the first overdue time of the old version, if it has one.
+
+    If that passes over overdue times, the `detail` says so.
+    """
     change = change_of(old, new)
     if change.restart and old.enabled and new.enabled and old.scope == new.scope:
-        return replace(change, kept_times=unrecorded_times(old, now))
+        return replace(change, kept_times=unrecorded_times(old, now), detail=passed_over_text(old, new, now))
     return change
+
+
+async def save_change(store: JobStore, change: ScheduleChange, actor: Actor | None = None, detail: str = "") -> bool:
+    """Save a change. The overdue times that it passes over are logged and audited, also those of a declaration."""
+    if not (passed_over := change.detail):
+        return await store.save_schedule(replace(change, actor=actor, detail=detail))
+    detail = f"{detail}; {passed_over}" if detail else passed_over
+    is_saved = await store.save_schedule(replace(change, actor=actor or actor_of("code"), detail=detail))
+    if is_saved:
+        text = "the change of schedule %r passes over overdue runs: %s; trigger it if one of them is still needed"
+        log.warning(text, change.record.name, passed_over)
+    return is_saved
 
 
 async def creation_of(new: ScheduleRecord, store: JobStore) -> ScheduleChange:

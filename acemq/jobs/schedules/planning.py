@@ -89,6 +89,21 @@ def unrecorded_times(record: ScheduleRecord, now: datetime) -> tuple[datetime, .
     return tuple(islice(cron.between(since, until), _MAX_KEPT_TIMES))
 
 
+def passed_over_text(old: ScheduleRecord, new: ScheduleRecord, now: datetime) -> str:
+    """Say so if the new version has fewer times than the old one, counted from the first overdue time of that."""
+    first = next(iter(unrecorded_times(old, now)), None) if old.scope is Scope.CLUSTER else None
+    if first is None or first > now:
+        return ""
+    overdue = cron_of(old).count(first - _MICROSECOND, now)
+    kept = cron_of(new).count(first - _MICROSECOND, now)
+    if kept >= overdue:
+        return ""
+    return (
+        f"{old.cron!r} was overdue at {first:%Y-%m-%d %H:%M:%S} UTC, "
+        f"and {new.cron!r} has {kept} due times since then, not {overdue}"
+    )
+
+
 def occurrence_id(name: str, at: datetime, scope: str) -> str:
     return f"{name}:{at:%Y%m%d%H%M%S}:{scope}"
 

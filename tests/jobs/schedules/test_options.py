@@ -191,6 +191,23 @@ async def test_misfire_decides_on_the_runs_of_an_outage_that_ends_with_an_edit(
     assert sum(each.count for each in occurrences if each.outcome == "missed") == missed
 
 
+@on("memory")
+@pytest.mark.parametrize("way", ["declaration", "edit"])
+@pytest.mark.parametrize(("cron", "is_passed_over"), [("0 2 * * *", True), ("0 4 * * *", False)])
+async def test_log_and_audit_name_the_overdue_times_that_a_change_passes_over(fleet, caplog, way, cron, is_passed_over):
+    await fleet.go_to("2031-05-01 01:10")
+    await fleet.stop(await fleet.start("0 3 * * *"))
+    await fleet.go_to("2031-05-01 06:10")
+    if way == "edit":
+        await fleet.jobs.schedules.edit("s", revision=1, by="amy", cron=cron)
+    else:
+        await fleet.start(cron, version=2)
+    text = "'0 3 * * *' was overdue at 2031-05-01 03:00:00 UTC, and '0 2 * * *' has 0 due times since then, not 1"
+    audit = " ".join(each.detail or "" for each in (await fleet.jobs.audit.page()).rows)
+    assert [text in each for each in (audit, caplog.text)] == [is_passed_over] * 2
+    assert ("overdue" in audit) is is_passed_over
+
+
 @on("memory", "sqlite", "redis", "postgresql", "mariadb")
 @pytest.mark.parametrize("first", ["current", "new"])
 async def test_a_node_keeps_its_due_times_when_another_node_deploys_the_new_expression(fleet, first):
