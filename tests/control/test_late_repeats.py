@@ -1,5 +1,6 @@
 """What an operator sees of a late repeat, and how it is forced."""
 
+import re
 import sys
 from types import SimpleNamespace
 
@@ -47,7 +48,11 @@ async def bank(acemq_url, tmp_path, monkeypatch):
 async def test_the_commands_say_why_it_waits_and_force_it(bank, run):
     for command in (("overview", "--wide"), ("explain", "m-a1", "--app", "late_app:app")):
         ended = await run(*command)
-        assert WHY in " ".join(ended.out.split())
+        assert WHY in (shown := " ".join(ended.out.split()))
+    assert re.search(r"this id was handled at \d{4}-\d\d-\d\d \d\d:\d\d UTC", shown)
+    assert "If its work is done, purge it" in " ".join(
+        (await run("dlq", "show", "ledger.0.parked", "m-a1")).out.split()
+    )
     assert (await run("replay", "ledger.0.parked", "--yes")).code == 5
     assert bank.runs == ["a1"]
     assert (await run("replay", "ledger.0.parked", "--yes", "--force")).code == 0

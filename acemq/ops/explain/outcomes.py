@@ -15,7 +15,7 @@ from acemq.codec.opaque import is_opaque
 from acemq.control.messages import HaltStatus
 from acemq.core.claims.claim_fingerprints import doubt_about, note_of
 from acemq.core.claims.identity import Claimant
-from acemq.core.claims.replay_marks import OTHER_BODY, doubt_of
+from acemq.core.claims.replay_marks import LATE_REPEAT, OTHER_BODY, doubt_of
 from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.explain.message_rows import MessageRow
@@ -105,9 +105,13 @@ class Evidence(msgspec.Struct, frozen=True):
         if (failed := visit.failed_row) is not None:
             outcome = failed.outcome
             kept = [each for each in visit.rows if each.source != "outbox"]
-            is_other_work = any((doubt := doubt_of(each.headers)) and doubt.kind == OTHER_BODY for each in kept)
+            doubts = {doubt.kind for each in kept if (doubt := doubt_of(each.headers))}
+            is_other_work = OTHER_BODY in doubts
             if claim is not None and claim.state == "handled" and outcome.level == "stopped" and not is_other_work:
                 outcome = replace(outcome, note="a run with this id has committed, so a repeat is skipped")
+            elif LATE_REPEAT in doubts and (ended := self.claims.get(visit.claim_key)) and ended.state == "handled":
+                when = f"this id was handled at {ended.at:%Y-%m-%d %H:%M} UTC"
+                outcome = replace(outcome, note="; ".join(filter(None, (outcome.note, when))))
             # Several services may have read the same letter.
             letters = [each for each in kept if each.source == "dead letter" and each.service == failed.service]
             if more := sum(each is not failed for each in letters):
