@@ -20,7 +20,7 @@ lazy from pydantic.fields import FieldInfo
 lazy from pydantic_core import ArgsKwargs
 
 from acemq.codec.class_parts import COLLECTIONS, DICTS, MAX_CACHED_CLASSES, is_pydantic, is_row
-from acemq.codec.not_finite import has_not_finite
+from acemq.codec.not_finite import has_not_finite, paths_of_not_finite
 from acemq.codec.pydantic_models import dump_model, refused_by_pydantic, validated
 from acemq.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
 from acemq.codec.unset_fields import lose_unset, mark_unset, omit_unset
@@ -371,11 +371,15 @@ def check_numbers(payload: Any) -> None:
     try:
         packed = _packer.encode(payload)
     except OverflowError:  # an integer that is too large for MessagePack, but not for JSON
-        found = has_not_finite(msgspec.to_builtins(payload, enc_hook=encode_foreign))
+        builtins = msgspec.to_builtins(payload, enc_hook=encode_foreign)
     else:
-        found = _NOT_FINITE.search(packed) is not None and has_not_finite(msgspec.msgpack.decode(packed, strict=False))
-    if found:
-        raise ValueError("JSON has neither NaN nor infinity; send None, or use MsgpackCodec")
+        if _NOT_FINITE.search(packed) is None:
+            return
+        builtins = msgspec.msgpack.decode(packed, strict=False)
+    if has_not_finite(builtins):
+        path = next(paths_of_not_finite(builtins), "")
+        place = f" for `{path}`" if path else ""
+        raise ValueError(f"JSON has neither NaN nor infinity; send None{place}, or use MsgpackCodec")
 
 
 def _unmasked(value: Any) -> Any:

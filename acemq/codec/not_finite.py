@@ -2,6 +2,7 @@
 
 import gc
 from collections import deque
+from collections.abc import Iterator
 from math import isfinite
 from typing import Any
 
@@ -21,6 +22,19 @@ def has_not_finite(builtins: Any) -> bool:
             return True
         level = gc.get_referents(*[each for each in level if type(each) in _CONTAINERS])
     return False
+
+
+def paths_of_not_finite(builtins: Any, path: str = "") -> Iterator[str]:
+    """A key that is no name may be personal data, so it is left out."""
+    kind: Any = builtins.__class__
+    if is_not_finite(builtins):
+        yield path.removeprefix(".")
+    elif issubclass(kind, DICTS):
+        for key, each in builtins.items():
+            yield from paths_of_not_finite(each, f"{path}.{key}" if str(key).isidentifier() else f"{path}[…]")
+    elif kind in _CONTAINERS:
+        for position, each in enumerate(builtins):
+            yield from paths_of_not_finite(each, f"{path}[{position}]")
 
 
 def with_not_finite(written: Any, held: Any) -> Any:
