@@ -8,6 +8,7 @@ AcemqError
 │   ├── TopologyError                   objects that cannot be declared      .problems
 │   │   └── DriftError                  the broker has other arguments       .plan
 │   ├── HandlerTypeError (TypeError)    a handler or payload class of the wrong shape
+│   ├── NotAwaitedError (also FatalError)  a call that lacks its `await`
 │   ├── PipelineTypeError (TypeError)   two neighbouring steps do not fit    .step .takes .gives
 │   ├── PartitionCountError             keys would move to other partitions  .name .wanted .found
 │   ├── TaskDefinitionError             a function that cannot be a task
@@ -30,6 +31,7 @@ AcemqError
 │   ├── PublishFailedError              the broker may have it               .nacked
 │   │   └── ReplayError                 a replay stopped at this message     .result
 │   └── BatchPublishError               some of a batch did not get through  .results .confirmed .failed .safe_to_resend
+│       └── BatchEncodeError (also FatalError)  one of its results is an EncodeError
 ├── CodecError
 │   ├── EncodeError (also FatalError)   a payload that cannot be written
 │   ├── PayloadStoreError               a store could not be reached; tried again
@@ -79,6 +81,7 @@ lazy from acemq.core.topology import Plan
 __all__ = [
     "AcemqError",
     "AuthenticationError",
+    "BatchEncodeError",
     "BatchPublishError",
     "BlockedError",
     "CapabilityError",
@@ -105,6 +108,7 @@ __all__ = [
     "MessageTooLargeError",
     "MissingExtraError",
     "NodeIdRequiredError",
+    "NotAwaitedError",
     "NotWaitingError",
     "PartitionCountError",
     "PayloadStoreError",
@@ -470,8 +474,16 @@ class EncodeError(CodecError, FatalError):
     outcome = "refused"
 
 
+class BatchEncodeError(BatchPublishError, FatalError):
+    """A payload of a batch was refused with an `EncodeError`. A retry would send the other ones again."""
+
+
 class ChangedArgumentError(JobRefusedError, EncodeError):
-    """An argument would not arrive at its task as it was given. Nothing was stored."""
+    """An argument, or the value of a signal, would not arrive at its task as it was given. Nothing was stored."""
+
+
+class NotAwaitedError(ConfigurationError, FatalError):
+    """A statement lacks its `await`, and has done nothing. A retry would only repeat the work before it."""
 
 
 class DecodeError(CodecError, FatalError):

@@ -76,6 +76,8 @@ SAMPLES: dict[str, errors.AcemqError] = {
         errors.PublishFailedError("perhaps", nacked=True, **WHERE),
         errors.ReplayError("stopped", result=("orders.dlq", 3), **WHERE),
         errors.BatchPublishError(["receipt", errors.PublishRefusedError("not written", **WHERE)]),
+        errors.BatchEncodeError(["receipt", errors.EncodeError("cannot be written")]),
+        errors.NotAwaitedError("send() was not awaited"),
         errors.CodecError("between payload and bytes"),
         errors.EncodeError("cannot be written"),
         errors.DecodeError("cannot be read", content_type="application/json"),

@@ -69,6 +69,11 @@ def test_each_call_that_sends_or_changes_a_job_is_refused_without_await(kind):
     assert [name for name in checked if not is_refused(kind, name)] == []
 
 
+def test_a_publisher_names_the_blocking_connection():
+    with pytest.raises(ConfigurationError, match=r"acemq\.blocking"):
+        Publisher.publish(None, "amy")
+
+
 class Bank:
     def __init__(self, path):
         self.plain_engine = sa.create_engine(f"sqlite:///{path}")

@@ -11,8 +11,11 @@ from pydantic import BaseModel, Field
 from acemq import (
     App,
     Batch,
+    BatchPublishError,
+    ConfigurationError,
     EncodeError,
     JobRefusedError,
+    JsonCodec,
     MemoryIdempotencyStore,
     MemoryJobStore,
     ResponderError,
@@ -190,6 +193,77 @@ async def test_an_undo_function_with_attempts_of_its_own_refunds_once(jobs, note
         assert (await harness.run(await place.enqueue("o-1"))).reason == "unresolved"
         assert (await saga.run("o-2")).unresolved == ("charge",)
     assert refunds == ["o-1", "o-2"]
+
+
+# Refusals within other errors
+
+
+async def send_batch(app, jobs):
+    await app.mq.send_many("crm", [Welcomed({}), UNWRITABLE])
+
+
+async def send_signal(app, jobs):
+    await jobs.signal(current_job().id, "welcomed", UNWRITABLE)
+
+
+async def forget_await(app, jobs):
+    app.mq.send("crm", "amy")
+
+
+@pytest.mark.parametrize(
+    ("refused", "kind"),
+    [(send_batch, BatchPublishError), (send_signal, JobRefusedError), (forget_await, ConfigurationError)],
+)
+async def test_a_refusal_of_another_class_is_final_too_and_leaves_doubt(app, jobs, refused, kind):
+    errors = []
+
+    async def charge(order: str) -> None:
+        try:
+            await refused(app, jobs)
+        except kind as error:
+            errors.append(error)
+            raise
+
+    place = jobs.saga(Saga("order", str).step("charge", charge), retry=THRICE)
+    async with MessageHarness(app), JobsHarness(jobs) as harness:
+        ended = await harness.run(await place.enqueue("o-1"))
+    assert (len(errors), ended.reason) == (1, "unresolved")
+
+
+async def test_a_signal_that_would_arrive_changed_is_final(jobs):
+    @jobs.task("approve")
+    async def approve(job: JobContext) -> None:
+        await job.wait_for("credit", dict)
+
+    async with JobsHarness(jobs) as harness:
+        handle = await approve.enqueue()
+        await harness.advance(1)
+        with pytest.raises(EncodeError, match="would arrive as text"):
+            await jobs.signal(handle.id, "credit", CHANGING.details)
+
+
+async def test_the_good_messages_of_a_batch_are_sent_once(app, jobs):
+    @app.consume("signups", str, retry=THRICE)
+    async def welcome(address: str) -> None:
+        try:
+            await send_batch(app, jobs)
+        except EncodeError:
+            pytest.fail("this clause is for a call that has sent nothing")
+
+    async with MessageHarness(app) as harness:
+        await app.mq.send("signups", "amy")
+        await harness.advance(600)
+        assert ((await app.mq.depth("crm")).ready, len(await harness.dead_letters("signups", str))) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("details", "path"),
+    [({"a": {"n": 1.0, "ratio": math.nan}}, "details.a.ratio"), ({"amy@a.example": [0, math.inf]}, "details[…][1]")],
+)
+def test_the_error_names_the_field_that_is_not_finite(details, path):
+    with pytest.raises(EncodeError) as raised:
+        JsonCodec().encode(Welcomed(details))
+    assert f"`{path}`" in str(raised.value)
 
 
 # Values that are only warned of

@@ -16,7 +16,7 @@ from itertools import takewhile
 from types import CoroutineType, FrameType, FunctionType
 from typing import Any, cast
 
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, NotAwaitedError
 
 _CACHE = dis.opmap["CACHE"]
 _POP_TOP = dis.opmap["POP_TOP"]
@@ -61,12 +61,14 @@ def needs_await[F: Callable[..., object]](in_plain_code: str) -> Callable[[F], F
             f"{method.__name__}() was not awaited, so this statement has done nothing; "
             f"write `await` before it, or in a function without `async`, call {in_plain_code}"
         )
-        return inspect.markcoroutinefunction(_checked(method, problem, ()))
+        return inspect.markcoroutinefunction(_checked(method, problem, (), NotAwaitedError))
 
     return decorate
 
 
-def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collection[str]) -> F:
+def _checked[F: Callable[..., object]](
+    method: F, problem: str, limits: Collection[str], refusal: type[ConfigurationError] = ConfigurationError
+) -> F:
     name = method.__name__
 
     @functools.wraps(method)
@@ -76,7 +78,7 @@ def _checked[F: Callable[..., object]](method: F, problem: str, limits: Collecti
         if caller is not None and _drops_result(caller, name, limits):
             if isinstance(result, CoroutineType):
                 result.close()  # Python would warn of it, too.
-            raise ConfigurationError(problem)
+            raise refusal(problem)
         return result
 
     return cast("F", call)

@@ -22,7 +22,7 @@ class Publisher[T]:
         # A consumer may read another class than the publisher's, such as one of its subclasses.
         self._declared = DeclaredClasses(payload, only_warns=True)
 
-    @needs_await("outbox.bind_sync(…).send(…)")
+    @needs_await("publish(…) of acemq.blocking")
     async def publish(
         self, payload: T, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> Receipt:
@@ -30,7 +30,7 @@ class Publisher[T]:
             self._exchange, self._key(routing_key), payload, self._with(options), declared=self._declared
         )
 
-    @needs_await("outbox.bind_sync(…).send_many(…)")
+    @needs_await("publish_many(…) of acemq.blocking")
     async def publish_many(
         self, payloads: Iterable[T], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
     ) -> list[Receipt]:

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq.errors import BatchPublishError
+from acemq.errors import BatchEncodeError, BatchPublishError, EncodeError
 
 
 class Receipt(msgspec.Struct, frozen=True):
@@ -22,6 +22,8 @@ class Receipt(msgspec.Struct, frozen=True):
 def receipts_or_raise(results: list[Receipt | Exception]) -> list[Receipt]:
     """Return the receipts of a batch. Raises `BatchPublishError` if a message has none."""
     failures = [result for result in results if isinstance(result, Exception)]
+    if any(isinstance(each, EncodeError) for each in failures):
+        raise BatchEncodeError(results) from failures[0]
     if failures:
         raise BatchPublishError(results) from failures[0]
     return [result for result in results if isinstance(result, Receipt)]

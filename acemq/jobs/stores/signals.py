@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from acemq._util.json_schema import find_misfit
-from acemq.errors import JobRefusedError, NotWaitingError
+from acemq.errors import ChangedArgumentError, JobRefusedError, NotWaitingError
 from acemq.jobs.values import EncodedResult, JobState, Signal
 
 type Entries = Mapping[str, EncodedResult]
@@ -300,7 +300,8 @@ def is_loose(kind: SignalType) -> bool:
 
 def _check_type(signal: Signal, types: list[SignalType]) -> None:
     if signal.as_text is not None and types and all(map(is_loose, types)):
-        raise JobRefusedError("signal", signal.name, f"does not fit a wait for {types[0].name}: {signal.as_text}")
+        rule = f"does not fit a wait for {types[0].name}: {signal.as_text}"
+        raise ChangedArgumentError("signal", signal.name, rule)
     if signal.plain is msgspec.UNSET:
         return
     misfits = [find_misfit(signal.plain, each.schema) for each in types]

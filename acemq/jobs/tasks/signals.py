@@ -8,7 +8,7 @@ import msgspec
 
 from acemq.codec import Codecs
 from acemq.codec.changes import TEXT_ADVICE, find_changes
-from acemq.errors import CapabilityError, DecodeError, EncodeError, FatalError, JobRefusedError
+from acemq.errors import CapabilityError, ChangedArgumentError, DecodeError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs.formats.notes import end_of_wait, name_of_wait
 from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
 from acemq.jobs.stores import JobStore, TransactionalSignals
@@ -124,7 +124,8 @@ def new_signal(
     try:
         encoded = write_fields(with_class(value), runtime.codecs, "has a value that", MAX_ENTRY_BYTES, "send")
     except FatalError as error:
-        raise JobRefusedError("signal", name, str(error)) from error
+        kind = ChangedArgumentError if isinstance(error.__cause__, EncodeError) else JobRefusedError
+        raise kind("signal", name, str(error)) from error
     actor = None if by is None else actor_of(by)
     plain, as_text = _in_json_types(value), _part_as_text(name, value, encoded, runtime.codecs)
     return Signal(job_id=job_id, name=name, value=encoded, plain=plain, as_text=as_text, actor=actor, id=id)
