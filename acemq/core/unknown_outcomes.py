@@ -10,16 +10,19 @@ import struct
 import sys
 import zlib
 from contextlib import suppress
-from typing import Any
+from types import SimpleNamespace
+from typing import Any, NamedTuple, Self, cast
 lazy from dis import opname
 lazy from ssl import SSLCertVerificationError
 
 from acemq.core.reasons import error_chain, flatten_errors, text_of
 from acemq.errors import (
+    BatchEncodeError,
     BatchPublishError,
     DecodeError,
     EncodeError,
     FatalError,
+    NotAwaitedError,
     PublishFailedError,
     ResponderError,
     StoreUnavailableError,
@@ -52,6 +55,25 @@ _HTTP_CLIENTS = frozenset({"aiohttp", "httpx", "httpx2", "requests", "urllib3"})
 _REFUSALS = range(400, 500)
 _SEND_ELSEWHERE = (307, 308)
 """Any other redirect may be the answer to a request that was carried out."""
+_ANSWERS_OF_NO_STEP = (EncodeError, BatchEncodeError, DecodeError, NotAwaitedError)
+RECORDED_DOUBT = "__acemq_doubt__"
+"""The attribute in which an error that is made from a record has its `ErrorDoubt`."""
+
+
+class PartlyRecorded:
+    """Base of the values of which a record has only the numbers. To read anything else of one ends the run."""
+
+
+class ErrorDoubt(NamedTuple):
+    """Whether an error leaves doubt, judged while it is real. Its record has neither traceback nor response."""
+
+    if_raised: bool
+    if_fatal: bool
+    if_cause: bool
+
+    @classmethod
+    def of(cls, error: BaseException) -> Self:
+        return cls(leaves_doubt(error), leaves_doubt(error, is_fatal=True), _has_doubt(error, []))
 
 
 def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
@@ -61,20 +83,24 @@ def leaves_doubt(error: BaseException, *, is_fatal: bool = False) -> bool:
     outcome is unknown. It is also unknown if the error, or a cause of it, is a timeout, a lost connection, an error of
     the server, or one of acemq's errors for work that may be done.
 
-    A fatal error is the caller's own answer, so its causes do not count. But a codec's refusal and an answer that an
-    HTTP client cannot use are the answer of no step.
+    A fatal error is the caller's own answer, so its causes do not count. But a codec's refusal, a forgotten `await`
+    and an answer that an HTTP client cannot use are the answer of no step.
     """
-    return any(_leaves_doubt(each, is_fatal=is_fatal and each is error) for each in flatten_errors(error))
-
-
-def _leaves_doubt(error: BaseException, *, is_fatal: bool) -> bool:
-    if isinstance(error, EncodeError | DecodeError):
+    if (recorded := _recorded_doubt(error)) is not None:
+        return recorded.if_fatal if is_fatal else recorded.if_raised
+    if isinstance(error, BaseExceptionGroup):
+        return any(map(leaves_doubt, cast("BaseExceptionGroup[BaseException]", error).exceptions))
+    if isinstance(error, _ANSWERS_OF_NO_STEP):
         return True
     if _is_of_http_client(error) and not (_was_refused(error) or _was_never_sent(error)):
         return True
     if is_fatal or isinstance(error, FatalError):
         return _is_lost_answer(error)
     return _is_crash(error) or _has_doubt(error, [])
+
+
+def _recorded_doubt(error: BaseException) -> ErrorDoubt | None:
+    return vars(error).get(RECORDED_DOUBT)
 
 
 def _is_of_http_client(error: BaseException | None) -> bool:
@@ -122,6 +148,8 @@ def _has_doubt(error: BaseException, seen: list[BaseException], *, was_connectin
         # A client that cannot connect has sent nothing, and a wait that times out has called no service.
         if (was_connecting and type(link).__module__ == "builtins") or isinstance(link, WaitTimeoutError):
             continue
+        if (recorded := _recorded_doubt(link)) is not None:
+            return recorded.if_cause
         if _is_lost_answer(link) or _is_server_error(link) or _reports_lost_answer(link) or _may_be_done(link):
             return True
         if any(_has_doubt(each, seen, was_connecting=was_connecting) for each in flatten_errors(link)):
@@ -169,6 +197,8 @@ def _is_server_error(error: BaseException) -> bool:
 def _statuses(owner: object) -> list[int]:
     """Return the HTTP statuses that an error or a response names."""
     response: Any = _read(owner, "response")
+    if isinstance(response, PartlyRecorded):
+        response = SimpleNamespace(**vars(response))
     statuses = [_read(each, name) for each in (owner, response) for name in _STATUS_ATTRIBUTES]
     with suppress(LookupError, TypeError):
         statuses.append(response["ResponseMetadata"]["HTTPStatusCode"])  # botocore
