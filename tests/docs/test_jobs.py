@@ -5,12 +5,13 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
+import httpx
 import pytest
 from sqlalchemy import select
 from sqlalchemy.exc import IntegrityError
 
-from acemq import FatalError, SoftTimeoutError
-from acemq.jobs import Place
+from acemq import FatalError, RetryPolicy, Saga, SoftTimeoutError
+from acemq.jobs import Jobs, Place
 from acemq.testing import JobsHarness, MessageHarness
 
 DAY = timedelta(days=1)
@@ -171,6 +172,18 @@ async def test_a_saga_refunds_what_it_cannot_ship(snippet, clients):
     assert job.reason == "compensated"
     assert [call[0] for call in clients.calls] == ["charge", "refund"]
     assert clients.calls[-1] == ("refund", 7, "payment-7")
+
+
+async def test_a_declined_card_settles_an_unknown_attempt(snippet):
+    statuses = iter([500, 402])
+    transport = httpx.MockTransport(lambda request: httpx.Response(next(statuses)))
+    declined = snippet("jobs/declined.py")
+    declined.provider = httpx.AsyncClient(base_url=declined.provider.base_url, transport=transport)
+    jobs = Jobs("memory://")
+    place = jobs.saga(Saga("order", int).step("charge", declined.charge), retry=RetryPolicy.fixed(3, 1))
+    async with JobsHarness(jobs) as h:
+        job = await h.run(await place.enqueue(7))
+    assert (job.reason, list(statuses)) == ("compensated", [])
 
 
 async def test_a_minute_has_at_most_100_starts(snippet, clients):

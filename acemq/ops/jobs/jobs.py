@@ -154,6 +154,8 @@ def _next_step(
         return None
     if CHILDREN_FIRST in (job.last_error or "") and job.reason is DeadReason.FATAL:
         return CHILDREN_FIRST
+    if saga is not None and job.reason is DeadReason.UNRESOLVED and "unresolved" in saga.steps.values():
+        return _next_step_of_unresolved(job, saga, timeline)
     if failed_steps:
         return f"{job.reason.next_step}; the failed step {failed_steps[-1]!r} runs again only if the requeue names it"
     if saga is not None and job.reason is DeadReason.CANCELLED:
@@ -163,6 +165,22 @@ def _next_step(
     ):
         return f"none, or {CHILDREN_FIRST}"
     return f"the saga is half done; {job.reason.next_step}" if saga and saga.is_half_done else job.reason.next_step
+
+
+def _next_step_of_unresolved(job: JobRecord, saga: SagaProgress, timeline: Sequence[TimelineEntry]) -> str:
+    """The saga has turned back at its last step. Only that one can have an unknown outcome, and it has no undo."""
+    *earlier, last = saga.steps
+    advice: list[str] = []
+    if not_undone := ", ".join(repr(step) for step in earlier if saga.steps[step] == "unresolved"):
+        advice.append(f"the saga is half done; repair the cause, then requeue to undo {not_undone}")
+    if saga.steps[last] == "unresolved":
+        undone = ", ".join(repr(step) for step in earlier if saga.steps[step] == "undone") or "nothing"
+        called = {each.name.removesuffix("/undo") for each in timeline if each.kind == "step"}
+        has_inner_steps = not called.issubset(saga.steps)
+        key = f"{job.id}/{last}{' or that of a step within it' if has_inner_steps else ''}"
+        advice.append(f"step {last!r} may have had its effect (undone: {undone})")
+        advice.append(f"check at the provider with the step_key {key}, repair by hand, and purge the job")
+    return "; ".join(advice)
 
 
 async def attempts(jobs: Jobs, job_id: str) -> list[AttemptRecord]:

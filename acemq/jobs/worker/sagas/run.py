@@ -53,6 +53,8 @@ SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
 _FAILED = "failed: "
 _UNKNOWN = "has an unknown outcome: "
+_EARLIER_DOUBT = "it may have had its effect in "
+_EARLIER_ERROR_LIMIT = 300
 
 type _End = tuple[object] | BaseException | Snooze
 """How a step or an undo function has ended: with its result, with an error, or in a wait."""
@@ -308,15 +310,22 @@ class SagaJobRun:
         self._run.note_error(error)
         outcome = await self._decide(error)
         given_up = [each for each in self._run.findings.given_up if each.is_in(error)]
-        is_in_doubt = is_in_doubt or any(each.was_unanswered for each in given_up)
+        earlier_doubt = await self._attempt_with_doubt(step) if is_in_doubt else None
+        if earlier_doubt is None and any(each.was_unanswered for each in given_up):
+            earlier_doubt = "an earlier attempt of a step within it"
         if once_of(step.do) is not None:
-            is_unknown = is_in_doubt
+            is_unknown = False
         elif contains_error(error, WaitTimeoutError):
             is_unknown = step.undo is not None
+            earlier_doubt = None
         else:  # A fatal error is the step's own answer, which ends the doubt about earlier attempts too.
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
-            is_unknown = leaves_doubt(error, is_fatal=is_fatal) or (is_in_doubt and not is_fatal)
+            is_unknown = leaves_doubt(error, is_fatal=is_fatal)
+            earlier_doubt = None if is_fatal else earlier_doubt
         failure = describe(self._plan.rules, f"failed {step.name}", error)
+        if earlier_doubt is not None and not is_unknown:
+            is_unknown = True
+            failure = _with_text(failure, f"{_EARLIER_DOUBT}{earlier_doubt}; the last attempt failed: {failure.text}")
         failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)
         # The worker may not have heard of a cancel yet, for which the store would bury the job instead of a retry.
@@ -324,6 +333,19 @@ class SagaJobRun:
             return replace(outcome, failure=failure)
         await self._turn("failed", step, failure, is_unknown=is_unknown)
         return None
+
+    async def _attempt_with_doubt(self, step: StepDefinition) -> str:
+        """Name the last attempt whose own end has left doubt. The later ones have only passed that on."""
+        unknown = _about(step.name, _UNKNOWN)
+        for run in reversed(await self._journal.earlier_runs()):
+            text = run.text or ""
+            if not has_begun([run]) or run.outcome == "snoozed" or text.startswith(unknown + _EARLIER_DOUBT):
+                continue
+            if not text.startswith(unknown):
+                return "an attempt that was interrupted"
+            error = error_line(run.error_type, text.removeprefix(unknown))
+            return f"attempt {run.attempt} ({cut(error, _EARLIER_ERROR_LIMIT)})"
+        return "an earlier attempt"
 
     async def _stop(self, step: StepDefinition, when: str, *, is_unknown: bool = False) -> None:
         why = f"the saga {when} step {step.name!r}{', whose outcome is unknown' if is_unknown else ''}"
