@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 import sqlalchemy as sa
 
+from acemq import DbJobStore
 from acemq.errors import SchemaMissingError
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.values import GROUP_HEADER, Signal, Succeed
@@ -88,16 +89,17 @@ async def test_one_fetch_gives_turns_to_thousands_of_jobs_without_a_group(url, o
         assert connection.scalar(sa.text("SELECT count(turn) FROM acemq_jobs")) == 2_501
 
 
-async def test_tables_without_the_indexes_of_groups_run_other_jobs_until_they_are_upgraded(url, opened):
+async def test_tables_without_the_indexes_of_groups_are_refused_until_they_are_upgraded(url, opened):
     """As in the middle of a migration on MariaDB, which commits each statement."""
     await (await opened(url)).store.close()
     for name in ("turns", "later"):
         execute(url, f"DROP INDEX acemq_jobs_{name}" + (" ON acemq_jobs" if url.startswith(("maria", "mysql")) else ""))
+    with pytest.raises(SchemaMissingError, match="needs an upgrade"):
+        await opened(url, create_schema=False)
+    store = DbJobStore(url, create_schema=False)
+    assert [await store.create() for _ in range(2)] == [True, False]
+    await store.close()
     bench = await opened(url, create_schema=False)
-    assert await bench.add() == await bench.fetch_ids()
-    with pytest.raises(SchemaMissingError, match="without groups"):
-        await bench.add(**of("a"))
-    assert [await bench.store.create() for _ in range(2)] == [True, False]
     assert await bench.add(**of("a")) == await bench.fetch_ids()
 
 
