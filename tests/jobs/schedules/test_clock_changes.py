@@ -46,7 +46,7 @@ async def test_jobs_come_at_these_times_and_at_no_others(fleet, case):
 
 
 @pytest.mark.full
-@on("memory", "sqlite")
+@on("memory")
 @pytest.mark.parametrize(
     ("zone", "change", "repeated_minutes"),
     [

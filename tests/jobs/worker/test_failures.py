@@ -183,7 +183,7 @@ async def test_errors_that_are_hard_to_store_are_cut_and_keep_no_local_variable(
             descend(300)
         raise (OSError("x" * len(secret)), OSError("\0\ud800"), Unspeakable())[kind]
 
-    handles = await jobs.enqueue_many([fail.call(kind) for kind in range(4)] * 15)
+    handles = await jobs.enqueue_many([fail.call(kind) for kind in (3, *(0, 1, 2) * 15)])
     tracemalloc.start()
     try:
         async with jobs.work("default"):

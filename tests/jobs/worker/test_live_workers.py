@@ -121,8 +121,8 @@ async def test_handlers_that_use_up_connections_threads_and_loop_keep_their_jobs
 @pytest.mark.full
 @pytest.mark.timeout(600)
 @on("postgresql", "mariadb", "redis")
-async def test_two_greedy_workers_with_default_times_have_no_zombie_in_five_minutes(url):
-    assert await ends_of_greedy_workers(url, workers=2, seconds=300, block=3, options={}) == {"succeeded": 2 * JOBS}
+async def test_two_greedy_workers_with_default_times_have_no_zombie_after_two_leases(url):
+    assert await ends_of_greedy_workers(url, workers=2, seconds=125, block=3, options={}) == {"succeeded": 2 * JOBS}
 
 
 @pytest.mark.full

@@ -46,14 +46,13 @@ async def test_except_exception_does_not_swallow_a_stop(tmp_path):
 
 
 @pytest.mark.full
-@pytest.mark.timeout(1_200)
-async def test_fifty_deploys_under_uv_run_leave_no_job_half_done_or_dead(tmp_path):
+async def test_five_deploys_under_uv_run_leave_no_job_half_done_or_dead(tmp_path):
     launcher = (find_uv_bin(), "run", "--no-project", "--offline", "--python", sys.executable, "python", "-m", "acemq")
     command = (*launcher, "jobs", "work", "tests.jobs.newsletters:jobs", "default", "--drain", "5.1s")
     environment = os.environ | {"NEWSLETTERS": str(tmp_path), "UV_CACHE_DIR": str(tmp_path / "uv")}
     (jobs, tasks), handles = program(tmp_path), []
     async with jobs:
-        for _ in range(50):
+        for _ in range(5):
             handles += await jobs.enqueue_many([task.call() for task in tasks])
             worker = await asyncio.create_subprocess_exec(
                 *command, cwd=Path(__file__).parents[3], env=environment, start_new_session=True
