@@ -69,7 +69,7 @@ async def test_the_command_of_the_error_is_enough(stock):
 @pytest.mark.parametrize("allows_config", [False, True])
 async def test_the_advice_can_be_followed_on_that_server(stock, start_redis, allows_config, has_replica):
     if has_replica:
-        start_redis(replica_of=stock)
+        start_redis(replica_of=stock).await_replication_of(stock)
     if not allows_config:
         stock.execute("ACL", "SETUSER", "default", "-config")
     for user in (acemq.connect, Jobs, RedisIdempotencyStore):
@@ -84,7 +84,7 @@ async def test_the_advice_can_be_followed_on_that_server(stock, start_redis, all
 
 @pytest.mark.parametrize("option", ["allow_loss=true", "replicas=1"])
 async def test_the_jobs_of_a_connection_follow_its_url(stock, start_redis, option):
-    start_redis(replica_of=stock)
+    start_redis(replica_of=stock).await_replication_of(stock)
     async with acemq.connect(f"{stock.url}?{option}") as mq, mq.jobs() as jobs:
         assert not jobs.store.capabilities.durable
 
