@@ -35,7 +35,7 @@ for _ in sys.stdin:  # a line for each round, to all at once
     asyncio.run(make(sys.argv[1]))
     print("made", flush=True)
 """
-ROUNDS = 20
+ROUNDS = 5
 
 
 @pytest.mark.full

@@ -252,6 +252,7 @@ async def test_malformed_headers_take_their_defaults_and_the_message_is_handled(
 
 
 @pytest.mark.full
+@pytest.mark.ci
 async def test_a_copy_that_does_not_land_leaves_the_original(
     mq: AceMQ, queue: str, diagnostics: list[Diagnostic]
 ) -> None:
