@@ -118,18 +118,21 @@ async def test_a_relay_goes_on_after_its_kept_connection_has_gone_silent(place, 
 async def test_a_relay_that_loses_its_races_stands_by_and_takes_over(place, mq, log, monkeypatch):
     monkeypatch.setattr(relays, "MARK_WAIT_SECONDS", 0.2)
     store = await place.outbox()
+    elsewhere = await place.outbox()  # A writer beside the relays would wake only one of them.
     async with AsyncExitStack() as stack:
         both = [await stack.enter_async_context(mq.outbox(store).relay(interval=NEVER)) for _ in range(2)]
         for number in range(100):
-            await place.add(store, record(f"m{number}"))
+            await place.add(elsewhere, record(f"m{number}"))
             await drained(store)
             active, standby = sorted(both, key=lambda each: each._lost_races)
             if standby._lost_races >= relays.RACES_BEFORE_STANDBY:
                 break
+        assert standby._lost_races >= relays.RACES_BEFORE_STANDBY
         await active.close()
+        await asyncio.sleep(relays.STANDBY_SECONDS)  # An earlier commit may have set its timer.
         await until(lambda: not standby.is_busy)
         began = asyncio.get_running_loop().time()
-        await place.add(store, record("last"))
+        await place.add(elsewhere, record("last"))
         await until(lambda: "last" in log.ids)
         assert asyncio.get_running_loop().time() - began > relays.STANDBY_SECONDS / 2
 
