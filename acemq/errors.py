@@ -72,9 +72,10 @@ A transport raises `TransportError`s (`acemq.transport`), which the library tran
 
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from signal import Signals
-from typing import Any, cast
+from typing import Any
+lazy from decimal import Decimal
 
 lazy from acemq.core.topology import Plan
 
@@ -716,15 +717,22 @@ class SoftTimeoutError(JobStoppedError):
 
 
 class ThrottledError(JobError):
-    """A handler raises it when another service limits its rate. The job waits at least `retry_after`."""
+    """A handler raises it when another service limits its rate. The job or message waits at least `retry_after`.
 
-    def __init__(self, text: str = "", *, retry_after: timedelta | float) -> None:
-        # The value comes from the other service. If it is no time, the worker logs that and applies the task's policy.
+    Pass the header `Retry-After` as it comes: seconds, a date, or `None`. Without a usable value, the failure is still
+    throttled, and the wait is that of the retry policy.
+    """
+
+    def __init__(
+        self, text: str = "", *, retry_after: timedelta | float | Decimal | datetime | str | None = None
+    ) -> None:
+        # The value comes from the other service, so none is refused.
         if isinstance(retry_after, int | float) and not isinstance(retry_after, bool):
             with suppress(OverflowError, ValueError):
                 retry_after = timedelta(seconds=retry_after)
-        self.retry_after = cast("timedelta", retry_after)
-        super().__init__(text or f"throttled; try again after {retry_after}")
+        self.retry_after = retry_after
+        advice = "" if retry_after is None else f"; try again after {retry_after}"
+        super().__init__(text or f"throttled{advice}")
 
 
 class StoreError(AcemqError):

@@ -67,3 +67,20 @@ async def test_a_failing_endpoint_is_disabled_before_its_next_event_and_then_cat
         await h.run_until_idle()
         assert received["bad.test"][20:] == ["paid", "shipped"]
     await shop.engine.dispose()
+
+
+async def test_an_endpoint_that_answers_429_is_left_alone_for_as_long_as_it_asks(snippet):
+    shop = snippet("webhooks/outgoing.py")
+    await shop.http.aclose()
+    busy = httpx.MockTransport(lambda _: httpx.Response(429, headers={"retry-after": "600"}))
+    shop.http = httpx.AsyncClient(transport=busy)
+    async with shop.engine.begin() as connection:
+        await connection.run_sync(shop.Base.metadata.create_all)
+    async with JobsHarness(shop.jobs) as h, shop.http:
+        async with shop.sessions.begin() as session:
+            session.add(shop.Endpoint(id=1, customer="acme", url="https://busy.test", secret=b"secret"))
+            await shop.announce(session, "acme", "paid")
+        await h.advance(60)
+        (job,) = await shop.history(1)
+        assert (job.reason, job.due_at - h.clock.now()) == ("throttled", timedelta(minutes=9))
+    await shop.engine.dispose()

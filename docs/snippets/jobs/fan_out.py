@@ -28,7 +28,7 @@ def tokens(page: str) -> int:
 async def ask(page: str) -> str:
     answer = await http.post("/translate", json={"text": page})
     if answer.status_code == 429:  # This pauses only the job's tenant.
-        raise ThrottledError(retry_after=float(answer.headers["retry-after"]))
+        raise ThrottledError(retry_after=answer.headers.get("retry-after"))
     return answer.raise_for_status().text
 
 

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import (
 )
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import DbJobStore, RetryPolicy, with_savepoints
+from acemq import DbJobStore, RetryPolicy, ThrottledError, with_savepoints
 from acemq.jobs import JobContext, JobFilter, JobRecord, Jobs, JobSnooze, Place
 
 
@@ -66,8 +66,10 @@ async def deliver(
     headers = {"x-event-id": job.id, "x-signature": signature}
     try:
         answer = await http.post(endpoint.url, content=event, headers=headers)
+        if answer.status_code == 429:
+            raise ThrottledError(retry_after=answer.headers.get("retry-after"))
         answer.raise_for_status()
-    except httpx.HTTPError:
+    except httpx.HTTPError, ThrottledError:
         if job.attempt >= 20:  # That takes about half a day.
             await set_enabled(endpoint_id, False)
         raise

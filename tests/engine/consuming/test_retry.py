@@ -19,6 +19,7 @@ from acemq import (
     Message,
     MovableClock,
     RetryPolicy,
+    ThrottledError,
     Topology,
 )
 from acemq.core.transport import Outgoing
@@ -164,6 +165,22 @@ async def test_a_delay_that_the_handler_asks_for_replaces_the_wait_and_never_the
         await clock.advance(60 * SECOND)
         assert consumer.counters.dead_lettered == 1
     assert at == [0, 7, 14]
+
+
+@pytest.mark.parametrize(
+    ("header", "wait"), [("120", 120), ("Fri, 01 Jan 2027 00:02:00 GMT", 120), ("1", 10), ("86400", 3_600)]
+)
+async def test_a_throttled_message_waits_as_long_as_the_other_service_asks_up_to_an_hour(mq, clock, header, wait):
+    at = []
+
+    async def refused(message: Message[int]) -> None:
+        at.append(clock.monotonic())
+        raise ThrottledError(retry_after=header)
+
+    async with mq.consume("q", int, refused, retry=RetryPolicy.exponential(2, first=10).with_rungs(3_600)):
+        await mq.send("q", 1)
+        await clock.advance(wait + 1)
+    assert at == [0, wait]
 
 
 async def test_waits_hold_no_handler_slot(mq: AceMQ, clock: MovableClock) -> None:

@@ -71,11 +71,11 @@ async def test_each_delay_of_a_series_is_exact_across_restarts(jobs, clock):
 @in_stores("memory")
 async def test_a_service_may_say_when_to_try_again(jobs, clock, caplog):
     """JC-33"""
-    valid, invalid = [timedelta(hours=2), 7200, 7200.0], ["7200", 0, -5, float("nan")]
-    errors = [type("Limited", (Exception,), {"retry_after": each}) for each in (*valid, *invalid, None, 10**12)]
+    valid, invalid = [timedelta(hours=2), 7200, 7200.0, "7200"], ["soon", -5, float("nan")]
+    errors = [type("Limited", (Exception,), {"retry_after": each}) for each in (*valid, *invalid, 0, None, 10**12)]
     *retried, too_late = await failing_with(jobs, errors, max_age=timedelta(days=1))
     await run_due(jobs)
-    assert [((await each.get()).due_at - clock.now()) / SECOND for each in retried] == [7200] * 3 + [10] * 5
+    assert [((await each.get()).due_at - clock.now()) / SECOND for each in retried] == [7200] * 4 + [10] * 5
     assert await state_of(too_late) == ("expired", 1)
     assert caplog.text.count("retry_after=") == len(invalid)
 

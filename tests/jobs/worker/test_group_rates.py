@@ -2,10 +2,11 @@
 
 from collections import defaultdict
 from datetime import timedelta
+from decimal import Decimal
 
 import pytest
 
-from acemq import ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
+from acemq import Ack, ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
 from acemq.jobs import Actor, Breaker, Failure, JobContext, Place, Rate, current_job
 from acemq.jobs.values import GROUP_HEADER
 from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
@@ -88,6 +89,56 @@ async def test_a_throttled_failure_holds_only_its_group_and_opens_no_breaker(sim
     await task.options(group="other").enqueue(*arguments)
     await sim.advance(60)
     assert starts == {"refused": [0, 40], "other": [1]}
+
+
+async def starts_after_a_429(sim, header, retry, way="raised"):
+    """Return when the refused job and the next one of its tenant start."""
+    starts, began = [], sim.clock.monotonic()
+    classify = (lambda _: Failure.throttled(header)) if way == "classified" else None
+
+    @sim.jobs.task("ask", group_rate=THOUSAND, retry=retry, classify=classify)
+    async def ask(job: str):
+        starts.append((job, sim.clock.monotonic() - began))
+        if len(starts) > 1:
+            return None
+        if way == "returned":
+            return Ack.retry(ThrottledError(retry_after=header))
+        raise KeyError("429") if way == "classified" else ThrottledError(retry_after=header)
+
+    await sim.jobs.enqueue_many(ask.options(group="a").call(job) for job in ("refused", "next"))
+    await sim.jobs.work("default", poll=HOUR, concurrency=1)
+    await sim.advance(130)
+    return dict(starts)
+
+
+@pytest.mark.parametrize(
+    ("header", "way"),
+    [
+        ("120", "raised"),
+        (Decimal(120), "raised"),
+        ("Fri, 01 Jan 2027 00:02:00 GMT", "raised"),
+        ("Friday, 01-Jan-27 00:02:00 GMT", "raised"),
+        ("Fri Jan  1 00:02:00 2027", "raised"),
+        ("Fri, 01 Jan 2027 00:02:00 GMT", "classified"),
+        ("120", "returned"),
+    ],
+)
+async def test_each_form_of_retry_after_holds_the_job_and_its_group(sim, header, way):
+    assert await starts_after_a_429(sim, header, RetryPolicy.fixed(2, 10), way) == {"refused": 120, "next": 120}
+
+
+@pytest.mark.parametrize("header", [None, "0", 0, "", "soon", "-5", "Thu, 31 Dec 2026 23:00:00 GMT", float("nan")])
+async def test_a_429_without_a_usable_time_holds_the_group_for_the_wait_of_the_policy(sim, header):
+    assert await starts_after_a_429(sim, header, RetryPolicy.fixed(2, 10)) == {"refused": 10, "next": 10}
+
+
+@pytest.mark.parametrize(("retry", "hold"), [(RetryPolicy.fixed(24, HOUR), 60), (RetryPolicy.fixed(1, 0), 1)])
+async def test_such_a_hold_lasts_from_a_second_to_a_minute(sim, retry, hold):
+    assert await starts_after_a_429(sim, None, retry) == {"refused": 0, "next": hold}
+
+
+async def test_a_number_that_no_timedelta_can_hold_still_holds_the_group(sim):
+    assert await starts_after_a_429(sim, "9" * 30, RetryPolicy.fixed(2, 10)) == {"refused": 0}
 
 
 @pytest.mark.parametrize(("is_stored", "second_start"), [(True, 3_600), (False, 0)])

@@ -1,12 +1,12 @@
 """Decides the outcome of a run: success, retry or dead letter."""
 
 import logging
-import math
 import shlex
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeGuard
+lazy from decimal import Decimal
 
 import msgspec
 from msgspec.structs import replace
@@ -15,6 +15,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration, convert_durations
 from acemq.core.faults import fault_id
 from acemq.core.reasons import contains_error, flatten_errors, reason_text, with_dependency
+from acemq.core.throttling import read_retry_after, wait_from
 from acemq.engine.telemetry import own_traceback, text_of
 from acemq.engine.telemetry.logs import place_of, traceback_text
 from acemq.errors import (
@@ -22,6 +23,7 @@ from acemq.errors import (
     ConfigurationError,
     HandlerTimeoutError,
     SoftTimeoutError,
+    ThrottledError,
     UnreadableResultError,
 )
 from acemq.jobs.limits import ERROR_LIMIT, JOB_RETRY, LONGEST_DELAY, TRACEBACK_LIMIT, cut
@@ -43,6 +45,9 @@ log = logging.getLogger("acemq")
 
 BUSY_DELAY = timedelta(seconds=5)
 """Delay of a job whose idempotency key is in use, or whose handler has released it."""
+SHORTEST_UNASKED_HOLD = timedelta(seconds=1)
+LONGEST_UNASKED_HOLD = timedelta(minutes=1)
+"""A throttled failure without a time holds its group for the policy's wait. An hour of that would stop a tenant."""
 _REQUESTS = {
     CancelReason.CANCELLED: "a request to cancel it",
     CancelReason.SHUTDOWN: "a request to stop with its worker",
@@ -55,7 +60,7 @@ class Failure(msgspec.Struct, frozen=True):
     """How a failure is treated. `classify=` of a task returns one, or `None` for the usual rule."""
 
     kind: Literal["fatal", "transient", "throttled"]
-    retry_after: timedelta | None = None
+    retry_after: timedelta | datetime | None = None
 
     FATAL: ClassVar[Failure]
     """The job is never retried."""
@@ -65,7 +70,7 @@ class Failure(msgspec.Struct, frozen=True):
     if TYPE_CHECKING:  # the constructor also takes seconds
 
         def __init__(
-            self, kind: Literal["fatal", "transient", "throttled"], retry_after: Duration | None = ...
+            self, kind: Literal["fatal", "transient", "throttled"], retry_after: Duration | datetime | None = ...
         ) -> None: ...
 
     def __post_init__(self) -> None:
@@ -73,12 +78,13 @@ class Failure(msgspec.Struct, frozen=True):
             raise ConfigurationError(
                 f"{self.kind!r} is not a kind of failure; use Failure.FATAL, Failure.TRANSIENT or Failure.throttled()"
             )
-        convert_durations(self, "retry_after", zero=True, optional=self.kind != "throttled")
+        if not isinstance(self.retry_after, datetime) or self.retry_after.tzinfo is None:
+            convert_durations(self, "retry_after", zero=True, optional=True)
 
     @staticmethod
-    def throttled(retry_after: Duration) -> Failure:
-        """Treat the error as a `ThrottledError`: the job waits at least so long."""
-        return Failure("throttled", retry_after)
+    def throttled(retry_after: Duration | Decimal | datetime | str | None = None) -> Failure:
+        """Treat the error as a `ThrottledError` with this `retry_after`."""
+        return Failure("throttled", read_retry_after(retry_after))
 
 
 Failure.FATAL = Failure("fatal")
@@ -116,7 +122,7 @@ def decide(
 
     `result` is what the handler returned or raised, or `Abandoned`. `cancelled` is the first reason for which the
     library cancelled it. `is_resumable`: another run would repeat no work of this one. `on_throttled` gets the
-    `retry_after` of a throttled failure.
+    time for which a throttled failure holds its group.
     """
     if cancelled is CancelReason.LEASE_LOST:
         return None
@@ -138,8 +144,9 @@ def decide(
         failure = Failure.TRANSIENT
     else:
         failure = classify(error, task)
-    if on_throttled is not None and failure.kind == "throttled" and failure.retry_after:
-        on_throttled(failure.retry_after)
+    asked = min(wait_from(_now(task), failure.retry_after), LONGEST_DELAY)
+    if on_throttled is not None and failure.kind == "throttled":
+        on_throttled(asked or _unasked_hold(task, attempt))
     if cancelled is CancelReason.CANCELLED:
         return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe(task, "cancelled", error))
     if isinstance(error, BaseException) and contains_error(error, UnreadableResultError):
@@ -160,12 +167,12 @@ def decide(
         reason = DeadReason.TIMEOUT
     else:
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
-    if isinstance(result, Ack):
+    if isinstance(result, Ack) and result.delay is not None:
         return _retry(job, task, attempt, result.delay, reason, describe(task, reason, error))
     outcome = _retry(job, task, attempt, None, reason, describe(task, reason, error))
     # A provider names its shortest wait. In place of the policy's, that would use up the attempts within seconds.
-    if (shortest := _limited(failure.retry_after, task)) is not None and isinstance(outcome, Retry):
-        return replace(outcome, delay=max(outcome.delay, min(shortest, LONGEST_DELAY)))
+    if isinstance(outcome, Retry):
+        return replace(outcome, delay=max(outcome.delay, _limited(asked, task)))
     return outcome
 
 
@@ -205,8 +212,16 @@ def _abandoned(job: FencedId, task: Task[..., object], attempt: int, cancelled: 
     return Bury(job=job, reason=reason, failure=failure, abandoned=True)
 
 
-def _limited(retry_after: timedelta | None, task: Task[..., object]) -> timedelta | None:
-    if retry_after is None or retry_after <= (longest := task.defaults.longest_retry_after):
+def _now(task: Task[..., object]) -> datetime:
+    return task._enqueuer.runtime.clock.now()  # pyright: ignore[reportPrivateUsage]
+
+
+def _unasked_hold(task: Task[..., object], attempt: int) -> timedelta:
+    return min(max(task.defaults.retry.wait_after(attempt), SHORTEST_UNASKED_HOLD), LONGEST_UNASKED_HOLD)
+
+
+def _limited(retry_after: timedelta, task: Task[..., object]) -> timedelta:
+    if retry_after <= (longest := task.defaults.longest_retry_after):
         return retry_after
     log.warning("task %r waits %s instead of retry_after=%s; max_age= allows more", task.name, longest, retry_after)
     return longest
@@ -250,25 +265,20 @@ def classify(error: BaseException | str | None, task: Task[..., object]) -> Fail
     if contains_error(error, ChildDiedError) and not task.defaults.retry_after_crash:
         return Failure.FATAL  # its work may be half done, as after a crash of the worker
     for each in flatten_errors(error):
-        wait = _retry_after(each)
-        if wait is not None:
+        if wait := _retry_after(each):
             return Failure.throttled(wait)
-    return Failure.TRANSIENT
+    return Failure.throttled() if contains_error(error, ThrottledError) else Failure.TRANSIENT
 
 
-def _retry_after(error: BaseException) -> timedelta | None:
+def _retry_after(error: BaseException) -> timedelta | datetime | None:
     """Return the wait that an error asks for, as the errors of many HTTP clients do."""
     asked: object = None
     with suppress(Exception):  # it may be a property that parses a header
         asked = getattr(error, "retry_after", None)
-    if asked is None:
-        return None
-    if isinstance(asked, timedelta) and asked > timedelta():
-        return min(asked, LONGEST_DELAY)
-    if isinstance(asked, int | float) and not isinstance(asked, bool) and 0 < asked < math.inf:
-        return timedelta(seconds=min(asked, LONGEST_DELAY.total_seconds()))
-    log.warning("retry_after=%r of %s is no positive time; the task's policy applies", asked, type(error).__name__)
-    return None
+    wait = read_retry_after(asked)
+    if wait is None and asked is not None:
+        log.warning("retry_after=%r of %s is not a time; the task's policy applies", asked, type(error).__name__)
+    return wait
 
 
 # Texts

@@ -35,7 +35,7 @@ class WorkflowFindings:
     is_in_new_saga_step = False
     """No other build has been in this step of the saga, so none has caused a fault in it."""
     retry_after: timedelta | None = None
-    """The longest wait that a throttled failure of the handler or of a step has asked for."""
+    """The longest time for which a throttled failure of the handler or of a step holds the job's group."""
 
     def note_throttled(self, retry_after: timedelta) -> None:
         self.retry_after = max(retry_after, self.retry_after or retry_after)
