@@ -2,7 +2,6 @@
 
 from acemq.jobs.stores.port import (
     AddressedJobStore,
-    BatchCanceller,
     JobStore,
     RenewableJobStore,
     StandbyHeartbeats,
@@ -14,7 +13,6 @@ from acemq.jobs.stores.port import (
 
 __all__ = [
     "AddressedJobStore",
-    "BatchCanceller",
     "JobStore",
     "RenewableJobStore",
     "StandbyHeartbeats",

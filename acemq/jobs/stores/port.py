@@ -46,6 +46,7 @@ from acemq.jobs.values import (
     JobOutcome,
     JobRecord,
     JobState,
+    JobStatus,
     JobStoreCapabilities,
     NewJob,
     Page,
@@ -150,7 +151,7 @@ class JobStore(Protocol):
     async def hold_group(self, queue: str, group: str, delay: timedelta) -> None:
         """Start no job with a `Start.group_limit` of this group for so long. It never shortens a hold.
 
-        Readers show the due jobs of a held group as `held`.
+        Readers show the due jobs of a held group as `held`, and the cause of this hold as `throttled`.
         """
         ...
 
@@ -233,6 +234,10 @@ class JobStore(Protocol):
         """Return the state of a job, at a cost that does not grow with workers and tasks."""
         ...
 
+    async def statuses(self, ids: Sequence[str]) -> dict[str, JobStatus]:
+        """Return those of at most 500 jobs that are in the store, in one read that misses no job which moves."""
+        ...
+
     async def key_holder(self, task: str, key: str) -> str | None:
         """Return the id of the job that has this dedupe key."""
         ...
@@ -302,7 +307,21 @@ class JobStore(Protocol):
         """
         ...
 
+    async def reset_group(self, queue: str, group: str, actor: Actor) -> bool:
+        """End the hold of a group and forget its starts, with the audit record `reset_group`.
+
+        It notifies the workers of the queue. `False`: the group was not held.
+        """
+        ...
+
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult: ...
+    async def cancel_pending(self, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+        """Cancel those of at most 500 jobs that are pending under these tokens, as `cancel` does. Returns their ids.
+
+        It waits for no lock, so it may leave out a job that another transaction has locked.
+        """
+        ...
+
     async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
         """Change a pending job. Raises `StaleRevisionError` if it was changed, fetched or ended meanwhile."""
         ...
@@ -501,17 +520,6 @@ class AddressedJobStore(Protocol):
     @property
     def display_address(self) -> str:
         """The server, and the tables or keys, without secrets."""
-        ...
-
-
-class BatchCanceller(Protocol):
-    """An optional method. Without it, the children of a workflow are cancelled one by one."""
-
-    async def cancel_unstarted(self, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
-        """Cancel those of at most 100 jobs that were never fetched, as `cancel` does, and return their ids.
-
-        It may leave out any job, such as one that another transaction has locked.
-        """
         ...
 
 

@@ -14,6 +14,8 @@ from acemq.jobs.values.schedules import NewOccurrence, Overlap, ScheduledCall, S
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
+MAX_JOBS_PER_BATCH = 500
+"""Most jobs in a call of `statuses` or `cancel_pending`."""
 WORKER_KEPT = timedelta(days=1)
 """How long a worker is listed after its last heartbeat."""
 ATTEMPTS_KEPT = 50

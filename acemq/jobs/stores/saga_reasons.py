@@ -6,7 +6,7 @@ marks the type of the error with the true one: `compensated: ConnectionError`.
 
 from msgspec.structs import replace
 
-from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord
+from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord, JobStatus
 
 _STORED_AS = {DeadReason.COMPENSATED: DeadReason.CANCELLED, DeadReason.UNRESOLVED: DeadReason.FATAL}
 _MARKED = {stored: reason for reason, stored in _STORED_AS.items()}
@@ -20,9 +20,7 @@ def as_stored(outcome: JobOutcome) -> JobOutcome:
     return replace(outcome, reason=_STORED_AS[outcome.reason], failure=marked)
 
 
-def as_read[Record: (JobRecord, AttemptRecord, Fault), R: (JobRecord, AttemptRecord, Fault)](
-    record: R,
-) -> R:
+def as_read[R: (JobRecord, JobStatus, AttemptRecord, Fault)](record: R) -> R:
     reason = None if record.reason is None else _MARKED.get(record.reason)
     if reason is None or record.error_type is None or not record.error_type.startswith(_mark(reason)):
         return record

@@ -8,7 +8,18 @@ from acemq.jobs.limits import NOTE_LIMIT, PRIORITIES, cut
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.stores.signals import CANCEL_TASK
-from acemq.jobs.values import Actor, CancelResult, DeadReason, JobRecord, NewJob, Requeue
+from acemq.jobs.values import (
+    Actor,
+    CancelResult,
+    DeadReason,
+    JobFilter,
+    JobRecord,
+    JobState,
+    JobStatus,
+    NewJob,
+    Place,
+    Requeue,
+)
 
 CANCEL_RETRY = RetryPolicy.exponential(1_000, first=1, ceiling=60)
 """Only the store can fail such a job, and the children would run on without it."""
@@ -28,23 +39,35 @@ async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
     return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
 
 
-def job_for_children(parent: JobRecord, actor: Actor, note: str, *, id: str, queue: str) -> NewJob:
+def job_for_children(parent: JobRecord | JobStatus, actor: Actor, note: str, *, id: str, queue: str) -> NewJob:
     """Return a job of `CANCEL_TASK`. It waits for the end of the parent, which then can add no further child.
 
     Its arguments are plain JSON, so that programs without the codec of the workers can write them.
     """
-    after = () if parent.finished_at else (parent.id,)
+    after = () if parent.state in (JobState.SUCCEEDED, JobState.DEAD) else (parent.id,)
     return NewJob(
         id=id,
         task=CANCEL_TASK,
         queue=queue,
         priority=max(PRIORITIES),
         payload=msgspec.json.encode({"job_id": parent.id, "actor": actor, "note": note}).decode(),
+        tags=(parent.id,),
         max_attempts=CANCEL_RETRY.max_attempts,
         retry_after_crash=True,
         after=after,
         after_end=bool(after),
     )
+
+
+async def unfinished_cancel(store: JobStore, parent: JobRecord) -> JobRecord | None:
+    """Return a job of `job_for_children` that has not ended."""
+    match = JobFilter(task=CANCEL_TASK, tag=parent.id, since=parent.created_at)
+    return next(iter((await store.page(Place.ACTIVE, match, None, 1)).rows), None)
+
+
+def is_resumed(parent: JobRecord) -> bool:
+    """Whether a requeue has taken back the cancel of a job that had ended. A saga comes back only to be undone."""
+    return parent.finished_at is None and not is_saga(parent)
 
 
 def note_for_children(parent_id: str, note: str) -> str:
@@ -53,5 +76,5 @@ def note_for_children(parent_id: str, note: str) -> str:
     return f"{mark}: {cut(note, NOTE_LIMIT - len(mark) - 2)}" if note else mark
 
 
-def is_cancelled_with(parent_id: str, job: JobRecord) -> bool:
+def is_cancelled_with(parent_id: str, job: JobRecord | JobStatus) -> bool:
     return job.reason is DeadReason.CANCELLED and (job.cancel_note or "").startswith(note_for_children(parent_id, ""))

@@ -43,10 +43,10 @@ from acemq.jobs.values import (
     CancelResult,
     JobRecord,
     JobStoreCapabilities,
-    NewJob,
     Rate,
     RateLimit,
 )
+lazy from acemq.jobs.tasks.children import Children
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 log = logging.getLogger("acemq")
@@ -56,7 +56,7 @@ _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
 _READS = frozenset({
     "attempts", "audit", "breakers", "count", "count_dependencies", "faults", "get", "groups", "key_holder",
     "live_workers", "now", "occurrences", "page", "queues", "results", "schedule", "schedules", "series",
-    "state_of_job", "steps", "wait", "watch", "workers",
+    "state_of_job", "statuses", "steps", "wait", "watch", "workers",
 })  # fmt: skip
 
 _runtimes: WeakSet[JobRuntime] = WeakSet()
@@ -335,20 +335,29 @@ class JobRuntime:
         if (watcher := self.watcher) is not None:
             watcher.before_change("cancels a job")
         result = await cancel_now(await self.opened(), *checked)
-        if children and (jobs := await self._jobs_for_children(*checked)):
-            await try_again(partial(self.store.insert, jobs, repeated=True), self.clock)
+        if children:
+            await self._cancel_children(*checked)
         return result
 
-    async def _jobs_for_children(self, job_id: str, actor: Actor, note: str) -> list[NewJob]:
-        parent = await (await self.opened()).get(job_id)
-        return [] if parent is None else [job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)]
+    async def _cancel_children(self, job_id: str, actor: Actor, note: str) -> None:
+        """The stored job may have to wait for a worker. It does what is left, also if this caller is killed."""
+        if (parent := await self.store.get(job_id)) is None:
+            return
+        job = job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)
+        await try_again(partial(self.store.insert, [job], repeated=True), self.clock)
+        if parent.finished_at is not None:
+            await Children(self.store, self).cancel_waiting_levels(parent, actor, note)
 
     async def _cancel_children_in(self, joined: RunTransaction, job_id: str, actor: Actor, note: str) -> None:
         """The read misses a job that this transaction has enqueued, but such a job has no children."""
-        read = partial(self._jobs_for_children, job_id, actor, note)
-        if jobs := await read() if is_in_a_loop() else self.call_from_thread(read):
+
+        async def read() -> JobRecord | None:
+            return await (await self.opened()).get(job_id)
+
+        if parent := await read() if is_in_a_loop() else self.call_from_thread(read):
+            job = job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)
             writer = cast("TransactionalJobWriter", self.store_loop.store)
-            await joined.write(lambda within: writer.insert_in_sync(within, jobs))
+            await joined.write(lambda within: writer.insert_in_sync(within, [job]))
 
     async def _follow_up_cancel(self, job_id: str, *, is_plain: bool) -> None:
         """A worker that has no room for a job makes no fetch, so its running job would not hear of the cancel."""

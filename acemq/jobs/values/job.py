@@ -205,5 +205,5 @@ class CancelResult(StrEnum):
     REQUESTED = "requested"
     """The job is running. Its worker cancels the handler."""
     TOO_LATE = "too_late"
-    """The job has ended."""
+    """The job had ended. With `children=True`, its children are cancelled all the same."""
     UNKNOWN = "unknown"

@@ -20,6 +20,9 @@ class Place(StrEnum):
     DEAD = "dead"
 
 
+type HoldCause = Literal["breaker", "throttled", "group_rate", "task_rate", "queue_rate"]
+
+
 class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     """A job as the store has it."""
 
@@ -33,6 +36,8 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     """Only a pending job has a view."""
     until: datetime | None = None
     """When the reason in `view` ends, if that is known."""
+    held_by: HoldCause | None = None
+    """The cause of the view `held`: an open breaker, or else the rate or throttled failure whose hold ends last."""
     reason: DeadReason | None = None
     """Why it is dead. In any other state, why an earlier attempt has failed."""
     due_at: datetime
@@ -87,6 +92,25 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def group(self) -> str | None:
         return self.headers.get(GROUP_HEADER)
+
+
+class JobStatus(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A few fields of a `JobRecord`, for reading thousands of jobs."""
+
+    id: str
+    task: str
+    state: JobState
+    fence: int
+    attempt: int
+    dedupe_key: str | None = None
+    cancel_note: str | None = None
+    reason: DeadReason | None = None
+    error_type: str | None = None
+    """Only a dead job has a `reason` and an `error_type` here."""
+
+    @property
+    def has_ended(self) -> bool:
+        return self.state in (JobState.SUCCEEDED, JobState.DEAD)
 
 
 class AttemptRecord(msgspec.Struct, frozen=True, kw_only=True):

@@ -5,8 +5,16 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import ConfigurationError, EncryptedCodec, FatalError, JsonCodec, Keyring, Saga
-from acemq.core.clock import sleep
+from acemq import (
+    ConfigurationError,
+    EncryptedCodec,
+    FatalError,
+    JsonCodec,
+    Keyring,
+    RetryPolicy,
+    Saga,
+    StoreUnavailableError,
+)
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, JobContext, JobFilter, Jobs, Place, Until, current_job
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.testing import JobsHarness
@@ -141,20 +149,23 @@ async def test_shared_children_and_jobs_that_it_only_waits_for_are_left(world, j
     assert sorted(world.calls) == ["shared", "stranger"]
 
 
-async def test_the_cancel_of_one_child_does_not_let_a_later_one_start(world, jobs, start):
-    child = jobs.task("child")(world.do)
+async def test_the_cancel_of_one_child_does_not_let_a_later_one_start(world, jobs, start, monkeypatch):
+    monkeypatch.setattr("acemq.jobs.tasks.children.MAX_JOBS_PER_BATCH", 5)
+    child = jobs.task("child", queue="children")(world.do)
 
     async def handler(job: JobContext):
-        later = (child.options(after=[0], after_end=True).call("later") for _ in range(120))
+        later = (child.options(after=[0], after_end=True).call("later") for _ in range(12))
         await job.step("start", jobs.enqueue_many, [child.options(delay=DAY).call("first"), *later])
 
     async def slow_cancel(*arguments):
-        await sleep(world.clock, 0.1)
-        return await world.link.store.cancel(*arguments)
+        cancelled = await world.link.store.cancel_pending(*arguments)
+        await world.advance(1)
+        return cancelled
 
     await world.result(handle := await start(handler))
+    world.link.cancel_pending = slow_cancel
+    await jobs.queues.pause("default", by="amy")
     await handle.cancel(children=True)
-    world.link.cancel = slow_cancel
     await world.advance(2 * DAY)
     assert world.calls == []
 
@@ -176,16 +187,94 @@ async def test_a_child_that_a_running_step_adds_after_the_cancel_is_cancelled(wo
     assert (world.calls, [job.reason for job in (await jobs.dead.page()).rows]) == ([], ["cancelled"] * 3)
 
 
-async def test_the_cancel_goes_on_after_a_failure_of_the_store(world, jobs):
+async def test_a_worker_goes_on_where_the_caller_has_failed(world, jobs):
     handle = await family(jobs, world.do).enqueue("a", 2)
     await world.advance(HOUR)
     world.link.lost_once.add("insert")
-    await asyncio.gather(handle.cancel(children=True), world.clock.advance(timedelta(seconds=1)))
-    world.link.refused.add("cancel")
+    world.link.refused.add("cancel_pending")
+    with pytest.raises(StoreUnavailableError):
+        await asyncio.gather(handle.cancel(children=True), world.clock.advance(timedelta(seconds=1)))
     await world.advance(HOUR)
+    assert len((await jobs.dead.page()).rows) == 1
     world.link.refused.clear()
     await world.advance(2 * DAY)
     assert (world.calls, {job.reason for job in (await jobs.dead.page()).rows}) == ([], {"cancelled"})
+
+
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
+async def test_waiting_children_end_with_the_call_although_the_queue_of_their_parent_is_paused(request, kind):
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        jobs = world.jobs
+        page = jobs.task("page", queue="model")(world.do).options(delay=DAY)
+
+        @jobs.task("refused", queue="model", retry=RetryPolicy.fixed(2, delay=DAY))
+        async def refused():
+            raise ConnectionError
+
+        @jobs.task("chapter")
+        async def chapter(job: JobContext):
+            await job.wait_for_jobs("pages", await job.step("start", jobs.enqueue_many, [page.call("inner")]))
+
+        @jobs.task("book")
+        async def book(job: JobContext):
+            calls = [chapter.call(), refused.call(), *(page.call(str(number)) for number in range(20))]
+            await job.wait_for_jobs("parts", await job.step("start", jobs.enqueue_many, calls))
+
+        handle = await book.enqueue()
+        await world.advance(MINUTE)
+        await jobs.queues.pause("default", by="amy")
+        world.link.calls.clear()
+        await handle.cancel(by="amy", children=True)
+        assert [world.link.calls[name] for name in ("cancel", "cancel_pending", "get")] == [1, 2, 2]
+        assert [job.reason for job in (await jobs.dead.page()).rows] == ["cancelled"] * 24
+
+
+async def test_a_batch_that_a_worker_has_just_cancelled_is_not_repeated_job_by_job(world, jobs, start):
+    child = jobs.task("child")(world.do).options(delay=DAY)
+
+    async def handler(job: JobContext):
+        await job.step("start", jobs.enqueue_many, [child.call(str(number)) for number in range(20)])
+
+    async def overtaken(*arguments):
+        await world.link.store.cancel_pending(*arguments)
+        return []
+
+    await world.result(handle := await start(handler))
+    world.link.cancel_pending = overtaken
+    await handle.cancel(children=True)
+    assert (world.link.calls["cancel"], len((await jobs.dead.page()).rows)) == (2, 20)
+
+
+async def test_a_requeue_of_the_workflow_takes_back_a_cancel_that_still_waits_for_a_worker(world, jobs):
+    handle = await family(jobs, world.do).enqueue("a", 2)
+    await world.advance(HOUR)
+    await jobs.queues.pause("default", by="amy")
+    await handle.cancel(children=True)
+    assert (await jobs.dead.requeue_matching(JobFilter(reason="cancelled"), by="amy")).affected == 7
+    await jobs.queues.resume("default", by="amy")
+    assert (await world.run(handle)).state == "succeeded"
+    assert sorted(world.calls) == ["a11", "a12", "a21", "a22"]
+
+
+async def test_a_child_that_is_a_saga_undoes_its_steps(world, jobs, start):
+    async def ship(order: int) -> None: ...
+
+    async def recall(order: int, shipped: None) -> None:
+        await world.do("recall")
+
+    async def wait(order: int) -> None:
+        await current_job().wait_for("arrival", None)
+
+    saga = jobs.saga(Saga("order", int).step("ship", ship).undo(recall).step("wait", wait))
+
+    async def handler(job: JobContext):
+        await job.wait_for_jobs("orders", [await job.step("start", saga.enqueue, 7)])
+
+    handle = await start(handler)
+    await world.advance(HOUR)
+    await handle.cancel(children=True)
+    await world.run_until_idle()
+    assert world.calls == ["recall"]
 
 
 async def test_the_jobs_that_undo_a_saga_are_left(world, jobs):

@@ -35,6 +35,7 @@ from acemq.jobs.values import (
     CancelResult,
     DeadReason,
     EncodedResult,
+    FencedId,
     JobEdit,
     JobRecord,
     JobState,
@@ -48,6 +49,7 @@ from acemq.jobs.values import (
     Until,
     queue_rate_key,
 )
+from acemq.jobs.values.costs import LONGEST_LEAD, group_rate_key
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
 
@@ -99,6 +101,20 @@ class Controls:
         self._data.changes.notify((queue,))
         return True
 
+    async def reset_group(self, queue: str, group: str, actor: Actor) -> bool:
+        now = self._data.now()
+        row = self._queue(queue)
+        was_held = self._data.starts.group_hold(queue, group, now) is not None
+        self._data.starts.reset(group_rate_key(queue, group), now)
+        self._forget_holds(row)
+        self._write_audit(actor, "reset_group", queue, now, detail=group)
+        return was_held
+
+    def _forget_holds(self, queue: JobQueueRow) -> None:
+        for subqueue in queue.subqueues.values():
+            subqueue.forget_holds()
+        self._data.changes.notify((queue.name,))
+
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         now = self._data.now()
         row = self._queue(queue)
@@ -137,6 +153,19 @@ class Controls:
     # Jobs that have not ended
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
+        return self._cancel(job_id, actor, note)
+
+    async def cancel_pending(self, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+        self._data.now()
+        cancelled: list[str] = []
+        for job in jobs:
+            row = self._data.active.rows.get(job.id)
+            if row is not None and row.state is JobState.PENDING and row.fence == job.fence:
+                self._cancel(job.id, actor, note)
+                cancelled.append(job.id)
+        return cancelled
+
+    def _cancel(self, job_id: str, actor: Actor, note: str) -> CancelResult:
         data = self._data
         now = self._data.now()
         row = data.active.rows.get(job_id)
@@ -269,7 +298,7 @@ class Controls:
     async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
         now = self._data.now()
         (holder, until) = self._data.retention_lease
-        if holder != worker and until > now:
+        if holder != worker and now < until <= now + LONGEST_LEAD:
             return until - now
         self._data.retention_lease = worker, now + lease
         return timedelta()
@@ -277,6 +306,9 @@ class Controls:
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         data = self._data
         now = self._data.now()
+        if data.starts.reset_rates_ahead(now):
+            for queue in data.active.queues.values():
+                self._forget_holds(queue)
 
         def delete[K, V](rows: dict[K, V], kept: timedelta | None, ended: Callable[[K, V], datetime | None]) -> int:
             if kept is None:

@@ -5,13 +5,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from itertools import islice
 
+import msgspec
 from msgspec.structs import asdict, replace
 
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
 from acemq.jobs.stores.rules import check_page, has_error
 from acemq.jobs.stores.summaries import group_faults, sum_series
-from acemq.jobs.stores.transitions import Surroundings, runnable_from, view_of
+from acemq.jobs.stores.transitions import Surroundings, runnable_from, with_view
 from acemq.jobs.values import (
     AttemptRecord,
     AuditRecord,
@@ -22,6 +23,7 @@ from acemq.jobs.values import (
     JobFilter,
     JobRecord,
     JobState,
+    JobStatus,
     JobView,
     Page,
     Place,
@@ -43,6 +45,10 @@ class MemoryReading:
         self._data.now()
         row = self._data.find(job_id)
         return None if row is None else row.state
+
+    async def statuses(self, ids: Sequence[str]) -> dict[str, JobStatus]:
+        self._data.now()
+        return {row.id: _status_of(row.record()) for job_id in ids if (row := self._data.find(job_id))}
 
     async def count_dependencies(self, job_id: str) -> tuple[int, int]:
         self._data.now()
@@ -155,8 +161,7 @@ class MemoryReading:
         job = row.record()
         if row.state is not JobState.PENDING:
             return job
-        view, until = view_of(job, row.blocked or row.waiting, now, lambda: self._surroundings(now))
-        return replace(job, view=view, until=until)
+        return with_view(job, row.blocked or row.waiting, now, lambda: self._surroundings(now))
 
     def _surroundings(self, now: datetime) -> Surroundings:
         data = self._data
@@ -201,6 +206,11 @@ class MemoryReading:
             keep_dead=self._data.keep_dead.get(queue.name),
             revision=queue.revision,
         )
+
+
+def _status_of(job: JobRecord) -> JobStatus:
+    status = msgspec.convert(job, JobStatus, from_attributes=True)
+    return status if job.state is JobState.DEAD else replace(status, reason=None, error_type=None)
 
 
 def _position(row: JobRow) -> tuple[datetime, str]:

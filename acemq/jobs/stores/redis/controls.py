@@ -26,6 +26,7 @@ from acemq.jobs.values import (
     Actor,
     BreakerState,
     CancelResult,
+    FencedId,
     JobEdit,
     JobRecord,
     JobState,
@@ -66,6 +67,10 @@ class RedisJobControls(RedisJobReading):
         detail = "no cap" if most is None else str(most)
         return bool(await self._runner.step("cap_groups", queue=queue, most=most, actor=actor, detail=detail))
 
+    async def reset_group(self, queue: str, group: str, actor: Actor) -> bool:
+        (was_held,) = await self._runner.step("reset_group", queue=queue, group=group, actor=actor, detail=group)
+        return bool(was_held)
+
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         detail = str(rate or "no limit")
         return bool(await self._runner.step("limit", queue=queue, rate=rate, actor=actor, detail=detail))
@@ -79,6 +84,9 @@ class RedisJobControls(RedisJobReading):
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
         return CancelResult(await self._runner.step("cancel", id=job_id, actor=actor, detail=note or None))
+
+    async def cancel_pending(self, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+        return list(await self._runner.step("cancel_pending", jobs=jobs, actor=actor, detail=note or None))
 
     async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
         shown = await self._runner.step("reveal", id=job_id, actor=actor)

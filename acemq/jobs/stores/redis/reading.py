@@ -24,6 +24,7 @@ from acemq.jobs.values import (
     JobFilter,
     JobRecord,
     JobState,
+    JobStatus,
     Page,
     Place,
     Point,
@@ -47,6 +48,10 @@ class RedisJobReading:
 
     async def state_of_job(self, job_id: str) -> JobState | None:
         return next(map(JobState, await self._runner.step("state", id=job_id)), None)
+
+    async def statuses(self, ids: Sequence[str]) -> dict[str, JobStatus]:
+        found = await self._runner.run("statuses", {"ids": ids}, list[JobStatus])
+        return {each.id: as_read(each) for each in found}
 
     async def count_dependencies(self, job_id: str) -> tuple[int, int]:
         unmet, dead = await self._runner.step("count_dependencies", id=job_id)

@@ -18,7 +18,7 @@ from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, Values, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
-from acemq.jobs.values import Actor, CancelResult, DeadReason, Requeue
+from acemq.jobs.values import Actor, CancelResult, DeadReason, FencedId, Requeue
 lazy from acemq.jobs.stores.sql import dead, reading  # Both import the fetch, which imports this module.
 
 
@@ -45,11 +45,13 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     return result
 
 
-def cancel_unstarted(tx: JobTransaction, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
-    """Cancel the jobs that have not started. Locked rows are skipped, as a wait would keep the others locked."""
+def cancel_pending(tx: JobTransaction, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+    """Locked rows are skipped, as a wait would keep the others locked."""
     j = tx.tables.jobs
-    found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, ids))), skip=True)
-    rows = [row for row in found if row["state"] <= PENDING and not row["fence"] and row["cancel_at"] is None]
+    fences = {job.id: job.fence for job in jobs}
+    found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, fences))), skip=True)
+    pending = (row for row in found if row["state"] <= PENDING and row["fence"] == fences[row["id"]])
+    rows = [row for row in pending if row["cancel_at"] is None]
     if cancelled := [row["id"] for row in rows]:
         acts = [audit_row(tx, actor, "cancel", job_id, affected=[job_id], detail=note) for job_id in cancelled]
         tx.insert(tx.tables.audit, acts)

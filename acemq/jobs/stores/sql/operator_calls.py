@@ -35,11 +35,13 @@ from acemq.jobs.values import (
     Count,
     Cursor,
     Fault,
+    FencedId,
     GroupView,
     JobEdit,
     JobFilter,
     JobRecord,
     JobState,
+    JobStatus,
     Page,
     Place,
     Point,
@@ -102,6 +104,9 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
 
     async def state_of_job(self, job_id: str) -> JobState | None:
         return await self._runner.read(partial(reading.state, job_id=job_id))
+
+    async def statuses(self, ids: Sequence[str]) -> dict[str, JobStatus]:
+        return await self._runner.read(partial(reading.statuses, ids=ids))
 
     async def count_dependencies(self, job_id: str) -> tuple[int, int]:
         return await self._runner.read(partial(count_dependencies, job_id=job_id))
@@ -166,14 +171,17 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
     async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
         return await self._runner.run(partial(controls.cap_groups, queue=queue, most=most, actor=actor))
 
+    async def reset_group(self, queue: str, group: str, actor: Actor) -> bool:
+        return await self._runner.run(partial(controls.reset_group, queue=queue, group=group, actor=actor))
+
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
         return await self._runner.run(partial(cancels.cancel, job_id=job_id, actor=actor, note=note))
 
-    async def cancel_unstarted(self, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
-        return await self._runner.run(partial(cancels.cancel_unstarted, ids=ids, actor=actor, note=note))
+    async def cancel_pending(self, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+        return await self._runner.run(partial(cancels.cancel_pending, jobs=jobs, actor=actor, note=note))
 
     async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
         return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))

@@ -22,14 +22,25 @@ from acemq.jobs.stores.sql.rows import (
     STATES,
     WAITING,
     Row,
+    Values,
     maybe_time,
     to_record,
     to_time,
 )
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, clock_of
-from acemq.jobs.stores.transitions import StoredBreaker, Surroundings, view_of
-from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, TaskResult, WorkerRecord
+from acemq.jobs.stores.transitions import StoredBreaker, Surroundings, with_view
+from acemq.jobs.values import (
+    AttemptRecord,
+    DeadReason,
+    JobRecord,
+    JobState,
+    JobStatus,
+    JobView,
+    Place,
+    TaskResult,
+    WorkerRecord,
+)
 
 MAX_SHARED_READS = 100
 """Most jobs in a read that several callers share."""
@@ -91,13 +102,32 @@ def state(tx: JobTransaction, job_id: str) -> JobState | None:
 
 
 def state_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[JobState | None]:
-    jobs, done, dead = tx.tables.places.values()
-    succeeded, died = (sa.literal_column(str(each), sa.Integer) for each in (_SUCCEEDED, _DEAD))
-    states = {jobs: jobs.c.state, done: succeeded, dead: died}
+    states = _state_columns(tx.tables)
     # One statement sees a job that moves exactly once.
     rows = tx.all(sa.union_all(*(sa.select(t.c.id, of).where(tx.by_id(t, ids)) for t, of in states.items())))
     found = {row["id"]: _ALL_STATES.get(row["state"], JobState.PENDING) for row in rows}
     return [found.get(job_id) for job_id in ids]
+
+
+def statuses(tx: JobTransaction, ids: Sequence[str]) -> dict[str, JobStatus]:
+    def select(t: sa.Table, state: sa.ColumnElement[int]) -> sa.Select[Any]:
+        of_death = ((t.c[name] if t is tx.tables.dead else sa.null()).label(name) for name in ("reason", "error_type"))
+        same = t.c["id", "task", "fence", "attempt", "dedupe_key", "cancel_note"]
+        return sa.select(*same, state.label("state"), *of_death).where(tx.by_id(t, ids))
+
+    rows = tx.all(sa.union_all(*(select(t, state) for t, state in _state_columns(tx.tables).items())))
+    return {row["id"]: _to_status(row) for row in rows}
+
+
+def _to_status(row: Row) -> JobStatus:
+    state = _ALL_STATES.get(row["state"], JobState.PENDING)
+    values: Values = {**row, "state": state, "reason": row["reason"] and DeadReason(row["reason"])}
+    return as_read(JobStatus(**values))
+
+
+def _state_columns(tables: JobTables) -> dict[sa.Table, sa.ColumnElement[int]]:
+    succeeded, died = (sa.literal_column(str(each), sa.Integer) for each in (_SUCCEEDED, _DEAD))
+    return {tables.jobs: tables.jobs.c.state, tables.done: succeeded, tables.dead: died}
 
 
 def key_holder(tx: JobTransaction, task: str, key: str) -> str | None:
@@ -138,8 +168,7 @@ def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRe
         if row["state"] > PENDING:
             return job
         stored = _BLOCKED_VIEWS.get(row["state"]) or DELAY_VIEWS.get(row["waiting"])
-        view, until = view_of(job, stored, to_time(tx.now), surroundings)
-        return replace(job, view=view, until=until)
+        return with_view(job, stored, to_time(tx.now), surroundings)
 
     return [record(row) for row in rows]
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError
-from acemq.jobs.stores import BatchCanceller, JobStore
+from acemq.jobs.stores import JobStore
 from acemq.jobs.values import (
     DeadReason,
     Dedupe,
+    FencedId,
     JobFilter,
     JobState,
     Place,
@@ -20,7 +20,6 @@ from acemq.testing.conformance.jobs.bench import DAY, OPERATOR, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.locks import work_off
 from acemq.testing.conformance.jobs.runner import job_scenario
-from acemq.testing.conformance.runner import Undeclared
 
 
 async def states(bench: Bench, *ids: str) -> list[str | None]:
@@ -243,21 +242,46 @@ class DependencyScenarios(JobStoreHooks):
         await bench.succeed(run)
         assert (await bench.get(job_id)).dedupe_key == "k"
 
-    @job_scenario("J-224", "a cancel of several jobs takes only those that have never run, and audits each")
-    async def test_j224_cancel_unstarted(self, bench: Bench) -> None:
-        if not implements(store := bench.store, BatchCanceller):
-            raise Undeclared("cancel_unstarted")
-        (retrying,) = await bench.add()
-        await bench.fail(await bench.run_one())
+    @job_scenario("J-224", "a cancel of several jobs takes those that are pending under their tokens, and audits each")
+    async def test_j224_cancel_pending(self, bench: Bench) -> None:
+        await bench.add()
+        running = await bench.run_one()
+        await bench.add()
+        await bench.fail(retrying := await bench.run_one())
+        await bench.add()
+        await bench.fail(changed := await bench.run_one())
         (pending,) = await bench.add(lock="a")
         (locked,) = await bench.add(lock="a")
-        (waiting,) = await bench.add(after=(retrying,))
+        (waiting,) = await bench.add(after=(changed.id,))
         (dependant,) = await bench.add(after=(pending,))
-        ids = [pending, locked, waiting]
-        assert sorted(await store.cancel_unstarted([retrying, *ids, bench.job().id], OPERATOR, "why")) == sorted(ids)
-        assert await states(bench, *ids, dependant) == ["cancelled", "cancelled", "cancelled", "dependency"]
+        wanted = [retrying, *(FencedId(job_id, 0) for job_id in (waiting, locked, pending))]
+        others = [running, FencedId(changed.id, 0), FencedId(bench.job().id, 0)]
+        ids = [job.id for job in wanted]
+        assert sorted(await bench.store.cancel_pending([*others, *wanted], OPERATOR, "why")) == sorted(ids)
+        assert await states(bench, *ids, dependant) == [*["cancelled"] * 4, "dependency"]
         for job_id in ids:
             job = await bench.get(job_id)
             assert (job.cancel_requested_by, job.cancel_note) == (OPERATOR.by, "why")
-            assert [act.action for act in (await bench.store.audit(None, 9, job_id)).rows] == ["cancel"]
-        assert (await bench.get(retrying)).state is JobState.PENDING
+            acts = (await bench.store.audit(None, 9, job_id)).rows
+            assert [(act.action, act.target) for act in acts] == [("cancel", job_id)]
+        assert [(await bench.get(job.id)).cancel_requested_by for job in (running, changed)] == [None, None]
+
+    @job_scenario("J-225", "one read has the status of many jobs, wherever they are")
+    async def test_j225_statuses(self, bench: Bench) -> None:
+        await bench.add(dedupe=Dedupe("k", Until.DONE))
+        await bench.succeed(succeeded := await bench.run_one())
+        await bench.add()
+        await bench.fail(retrying := await bench.run_one())
+        await bench.add()
+        running = await bench.run_one()
+        (waiting,) = await bench.add(after=(running.id,))
+        (cancelled,) = await bench.add()
+        await bench.store.cancel(cancelled, OPERATOR, "why")
+        ids = [succeeded.id, retrying.id, running.id, waiting, cancelled]
+        found = await bench.store.statuses([*ids, bench.job().id])
+        assert found.keys() == set(ids)
+        for job_id in ids:
+            job = await bench.get(job_id)
+            for name in ("id", "task", "state", "fence", "attempt", "dedupe_key", "cancel_note"):
+                assert getattr(found[job_id], name) == getattr(job, name), name
+        assert [found[job_id].reason for job_id in ids] == [None, None, None, None, DeadReason.CANCELLED]

@@ -8,7 +8,10 @@ do
   -- `request` has the `actor`, and may have a `detail`. `ids`: the jobs that were changed.
   -- `count`: their number, if `ids` is only a sample.
   function audit(request, action, target, ids, skipped, count)
-    local counts, record = Store:edit('counts'), request.actor
+    local counts, record = Store:edit('counts'), {}
+    for name, value in pairs(request.actor) do -- one step may write several records
+      record[name] = value
+    end
     counts.audited = counts.audited + 1
     record.id, record.at = string.format('%012d', counts.audited), now
     record.action, record.target, record.detail = action, target, request.detail ~= '' and request.detail or nil

@@ -61,6 +61,13 @@ do
     return is_changed
   end)
 
+  queue_step('reset_group', function(queue, request)
+    local turn = turn_of[request.group]
+    local was_held = hold_of(queue.name, turn) ~= nil
+    reset_group(queue.name, turn)
+    return { was_held } -- A plain `false` would leave out the audit record.
+  end)
+
   queue_step('limit', function(queue, request)
     local old, new, key = queue.rate or NONE, request.rate or NONE, 'queue:' .. queue.name
     if old.starts == new.starts and old.per == new.per then
@@ -79,11 +86,7 @@ do
 
   -- One job
 
-  function steps.cancel(request)
-    local job = Jobs:get(request.id)
-    if not job or job.finished_at then
-      return job and 'too_late' or 'unknown'
-    end
+  local function cancel(job, request)
     if not job.cancel_requested_by then
       Job.take(job)
       job.cancel_requested_by, job.cancel_note = request.actor.by, request.detail
@@ -95,6 +98,27 @@ do
     end
     Job.bury(job, 'cancelled')
     return 'done'
+  end
+
+  function steps.cancel(request)
+    local job = Jobs:get(request.id)
+    if not job or job.finished_at then
+      return job and 'too_late' or 'unknown'
+    end
+    return cancel(job, request)
+  end
+
+  function steps.cancel_pending(request)
+    local ids = {}
+    Job.load_all(request.jobs)
+    for _, named in ipairs(request.jobs) do
+      local job = Job.fenced(named, 'pending')
+      if job then
+        cancel(job, request)
+        append(ids, job.id)
+      end
+    end
+    return ids
   end
 
   local function reschedule(job, priority, run_at)

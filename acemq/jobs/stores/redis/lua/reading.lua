@@ -43,17 +43,19 @@ do
     return false
   end
 
-  -- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.jobs.stores.transitions`.
+  -- Return why a pending job does not run yet, until when, and the cause of a hold.
+  -- Follows `with_view` of `acemq.jobs.stores.transitions`.
   local function view_of(job)
-    local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.group, job.due_at)
+    local breaker = Breakers:get(job.task)
+    local runnable_at, cause = runnable_from(job.queue, job.task, job.group, job.due_at)
     if job.blocked then
       return job.blocked
     elseif job.due_at > now then
       return is_suspended(job) and 'suspended' or job.waiting or 'delayed', job.due_at
     elseif state_of_breaker(breaker) == 'open' then
-      return 'held', breaker.open_until
+      return 'held', breaker.open_until, 'breaker'
     elseif runnable_at > now then
-      return 'held', runnable_at
+      return 'held', runnable_at, cause
     elseif Queues:get(job.queue).paused_since then
       return 'paused'
     end
@@ -72,7 +74,7 @@ do
       shown.error_type, shown.fault = nil, nil
     end
     if job.state == 'pending' then
-      shown.view, shown['until'] = view_of(job)
+      shown.view, shown['until'], shown.held_by = view_of(job)
     elseif job.state == 'succeeded' then
       shown.outcome = job.outcome or 'succeeded'
     end
@@ -85,6 +87,17 @@ do
 
   function steps.state(request)
     return { (Jobs:get(request.id) or NONE).state }
+  end
+
+  function steps.statuses(request)
+    return map(Jobs:get_all(request.ids), function(job)
+      local status = { id = job.id, task = job.task, state = job.state, fence = job.fence, attempt = job.attempt }
+      status.dedupe_key, status.cancel_note = job.dedupe_key, job.cancel_note
+      if job.state == 'dead' then
+        status.reason, status.error_type = job.reason, job.error_type
+      end
+      return status
+    end)
   end
 
   function steps.count_dependencies(request)

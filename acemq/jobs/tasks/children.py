@@ -1,0 +1,101 @@
+"""Finds the children of a job, and cancels them in batches."""
+
+from collections.abc import Iterable, Sequence
+from itertools import batched
+
+from acemq.jobs.formats.saga_log import log_of
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.half_done import SAGA_PREFIX
+from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
+from acemq.jobs.stores.signals import PREFIX
+from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children
+from acemq.jobs.tasks.child_records import enqueued_by, enqueued_ids, unpack_handles
+from acemq.jobs.tasks.enqueueing import JobHandle
+from acemq.jobs.tasks.record_reader import RecordReader
+from acemq.jobs.tasks.runtime import JobRuntime
+from acemq.jobs.values import Actor, CancelResult, FencedId, JobRecord, JobState, JobStatus
+
+type AnyJob = JobRecord | JobStatus
+
+
+class Children:
+    """The children of a job are those that its steps have enqueued, apart from the steps that undo a saga."""
+
+    def __init__(self, store: JobStore, runtime: JobRuntime) -> None:
+        self._store = store
+        self._runtime = runtime
+        self._reader = RecordReader(runtime.codecs)
+
+    async def ids_of(self, job: AnyJob) -> list[str]:
+        """The newest come first, as the cancel of an older one could release those behind its lock or after its end."""
+        if not job.fence:
+            return []
+        entries = await self._store.steps(job.id)
+        log = log_of(entries) if _is_saga(job) else []
+        undos = {each.name for each in log if each.state in ("undone", "unresolved")}
+        of_undos = {enqueued_by(name) for name in (*undos, *(f"acemq.saga {each.step}/undo" for each in log))}
+        found = {each for step, ids in enqueued_ids(entries).items() if step not in of_undos for each in ids}
+        for name in entries.keys() - undos:
+            if not name.startswith(PREFIX):
+                result, stamp = self._reader.read(entries[name])
+                returned = unpack_handles(result, self._runtime) or []
+                handles = [returned] if isinstance(returned, JobHandle) else returned
+                found.update((each.id for each in handles if each.was_new), stamp.children if stamp else ())
+        return sorted(found, reverse=True)
+
+    async def of(self, job: AnyJob) -> list[JobStatus]:
+        return await read_statuses(self._store, await self.ids_of(job))
+
+    async def cancel(self, parent: AnyJob, actor: Actor, note: str) -> list[JobStatus]:
+        """Cancel the direct children. Returns those that a cancel concerns, as they were before it."""
+        why = note_for_children(parent.id, note)
+        found: list[JobStatus] = []
+        for ids in batched(await self.ids_of(parent), MAX_JOBS_PER_BATCH, strict=False):
+            # Another workflow may have got a child with a dedupe key as its own.
+            children = [job for job in await read_statuses(self._store, ids) if job.dedupe_key is None]
+            await self._cancel_batch(children, actor, why)
+            found += children
+        return found
+
+    async def _cancel_batch(self, jobs: Sequence[JobStatus], actor: Actor, note: str) -> None:
+        """A job that a worker has fetched takes a call of its own. So does a saga that may have steps to undo."""
+        while jobs := [job for job in jobs if not job.has_ended]:
+            pending = (job for job in jobs if job.state is JobState.PENDING)
+            batch = [FencedId(job.id, job.fence) for job in pending if not (job.fence and _is_saga(job))]
+            cancelled = set(await self._store.cancel_pending(batch, actor, note) if batch else ())
+            left = (job.id for job in jobs if job.id not in cancelled)
+            for job_id in left:
+                if await cancel_now(self._store, job_id, actor, note) is CancelResult.TOO_LATE:
+                    break  # The caller and a worker may cancel the same batch, so the others may have ended too.
+            jobs = await read_statuses(self._store, left)
+
+    async def cancel_waiting_levels(self, parent: AnyJob, actor: Actor, note: str) -> None:
+        """Cancel the children, and then those of each child that was waiting and has now ended."""
+        waiting = [job.id for job in await self.cancel(parent, actor, note) if job.fence and not job.has_ended]
+        for child in await read_statuses(self._store, waiting):
+            if child.has_ended:
+                await self.cancel_waiting_levels(child, actor, note)
+
+    async def cancelled_with(self, parent: AnyJob) -> list[str]:
+        """Return the jobs that the cancel of this one has ended, at any depth, in the order for their requeue.
+
+        That is the order of enqueue, but each job comes after its own children.
+        """
+        ids: list[str] = []
+        for child in reversed(await self.of(parent)):
+            if is_cancelled_with(parent.id, child):
+                ids += (*await self.cancelled_with(child), child.id)
+        return ids
+
+
+async def read_statuses(store: JobStore, ids: Iterable[str]) -> list[JobStatus]:
+    """Return those of any number of jobs that are in the store, in the order of `ids`."""
+    jobs: list[JobStatus] = []
+    for batch in batched(ids, MAX_JOBS_PER_BATCH, strict=False):
+        found = await store.statuses(batch)
+        jobs += (found[job_id] for job_id in batch if job_id in found)
+    return jobs
+
+
+def _is_saga(job: AnyJob) -> bool:
+    return job.task.startswith(SAGA_PREFIX)
