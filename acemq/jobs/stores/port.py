@@ -106,6 +106,8 @@ class JobStore(Protocol):
         of the new one, and a new revision. If it was fetched, it is pending again. The new job takes the key from any
         other job, from one that lacks its `lock`, and from one that another transaction has locked. A repeated job
         never replaces a later one of its batch. A dedupe key also counts under the `aliases` of the job's task.
+
+        A full store still takes a batch in which no job `needs_room`, a rule of `acemq.jobs.stores.rules`.
         """
         ...
 

@@ -9,6 +9,7 @@ from typing import Any, TypedDict, Unpack
 from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
 from acemq.jobs.values.schedules import NewOccurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
 
@@ -48,6 +49,11 @@ def check_new_jobs(jobs: Iterable[NewJob], max_payload: int) -> None:
                 size,
                 f"is the size in bytes, headers included; the limit is {max_payload:,}. Use a claim check",
             )
+
+
+def needs_room(job: NewJob) -> bool:
+    """Whether `max_active` may refuse the job. A full store must take the cancel that would make room in it."""
+    return job.task != CANCEL_TASK
 
 
 def _headers(job: NewJob) -> Iterable[str]:

@@ -13,7 +13,7 @@ from acemq.jobs.stores.memory.rates import FetchAllowance
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow, new_row
 from acemq.jobs.stores.memory.subqueues import Subqueue, groups_in_turn
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
-from acemq.jobs.stores.rules import check_new_jobs, storable
+from acemq.jobs.stores.rules import check_new_jobs, needs_room, storable
 from acemq.jobs.stores.transitions import (
     REASONS_BEFORE_START,
     StoredBreaker,
@@ -90,7 +90,8 @@ class WorkerOperations:
                 keys[job.task, job.dedupe.key] = job.id
             rows[job.id] = new_row(job, now)
             inserted.append(Inserted(job.id))
-        data.check_room(len(rows))
+        if any(needs_room(job) for job in jobs if job.id in rows):
+            data.check_room(len(rows))
         with data.order.changes(now):
             for row in rows.values():
                 data.take_dedupe_key(row, now)

@@ -18,7 +18,7 @@ from acemq.jobs.stores.redis.controls import RedisJobControls
 from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
 from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.schedules import RedisSchedules
-from acemq.jobs.stores.rules import check_new_jobs
+from acemq.jobs.stores.rules import check_new_jobs, needs_room
 from acemq.jobs.stores.shared_calls import SharedInserts
 from acemq.jobs.stores.signals import SIGNAL, accept, is_progress, prefixes_to_read, signal_entry
 from acemq.jobs.values import (
@@ -146,7 +146,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         if (size := sum(len(each["call"]) for each in new)) > MAX_CHARACTERS_PER_INSERT:
             rule = f"is its size in characters; the limit is {MAX_CHARACTERS_PER_INSERT:,}. Enqueue smaller batches"
             raise JobRefusedError("batch", size, rule)
-        request = {"jobs": new, "max_active": self.capabilities.max_active}
+        request = {"jobs": new, "max_active": self.capabilities.max_active, "needs_room": any(map(needs_room, jobs))}
         holders: dict[str, str] = dict(await self._runner.run("insert", request, Any))
         return [Inserted(holders.get(job.id, job.id), job.id not in holders) for job in jobs]
 

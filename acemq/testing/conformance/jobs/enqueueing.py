@@ -7,6 +7,7 @@ import pytest
 from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError, StoreFullError, WrongDatabaseError
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
+from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.values import Dedupe, Inserted, JobFilter, JobState, JobView, Place, Until
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, MINUTE, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
@@ -190,6 +191,18 @@ class EnqueueScenarios(JobStoreHooks):
         with pytest.raises(StoreFullError):
             await small.insert([bench.job()])
         assert len(await bench.run(10, store=small)) == 5
+        await small.close()
+
+    @job_scenario("J-226", "a full store takes the jobs that cancel children", "max_active")
+    async def test_j226_cancel_in_full_store(self, bench: Bench) -> None:
+        small = await self.make_small(bench.clock, 1)
+        await small.open()
+        await small.insert([first := bench.job()])
+        await small.insert([bench.job(task=CANCEL_TASK), bench.job(task=CANCEL_TASK)])
+        await small.insert([first], repeated=True)
+        with pytest.raises(StoreFullError):
+            await small.insert([bench.job(task=CANCEL_TASK), bench.job()])
+        assert (await small.count(Place.ACTIVE, JobFilter(), 10)).value == 3
         await small.close()
 
     @job_scenario("J-012", "enqueueing in the caller's transaction", "transactional")

@@ -179,6 +179,15 @@ class SignalScenarios(JobStoreHooks):
         assert await _send(store, await _suspend(store, await bench.run_one()))
         assert await bench.fetch_ids(10) == [asleep.id]
 
+    @job_scenario("J-227", "a cancelled job no longer counts as suspended")
+    async def test_j227_count_after_cancel(self, bench: Bench) -> None:
+        store = bench.store
+        first, second, _ = [await _suspend(store, await _begin_wait(bench)) for _ in range(3)]
+        await store.cancel(first.id, OPERATOR)
+        await store.cancel_pending([second], OPERATOR, "")
+        await bench.add(3)
+        assert [(queue.pending, queue.suspended) for queue in await store.queues()] == [(4, 1)]
+
     @job_scenario("J-248", "a signal commits with the caller's transaction", "transactional")
     async def test_j248_transaction(self, bench: Bench) -> None:
         store = cast("TransactionalSignals", bench.store)

@@ -27,6 +27,7 @@ from acemq.jobs.values import (
     EncodedResult,
     KeptResult,
     Rate,
+    Requeue,
     Signal,
     Snooze,
     Succeed,
@@ -149,6 +150,23 @@ async def test_a_batch_beyond_a_limit_leaves_nothing(opened, redis_server):
         await small.insert([bench.job(lock="a", tags=("red",)) for _ in range(3)])
     await small.close()
     assert contents(redis_server) == before
+
+
+async def test_the_retention_removes_the_suspensions_that_0_9_has_left_of_cancelled_jobs(bench, redis_server):
+    store, indexes = bench.store, [f"{PREFIX}suspended", f"{PREFIX}suspended:q"]
+    kept, dead, deleted, requeued = await bench.add(4)
+    await store.settle([Snooze(job=run, delay=DAY, suspends=True) for run in await bench.run(4)])
+    entries = redis_server.execute("ZRANGE", indexes[0], 0, -1)
+    for job_id in (dead, deleted, requeued):
+        await store.cancel(job_id, OPERATOR)
+    await store.purge(Place.DEAD, [deleted], OPERATOR)
+    await store.requeue([requeued], Requeue(), OPERATOR)
+    for name in indexes:
+        for entry in entries:
+            redis_server.execute("ZADD", name, 0, entry)
+    assert [(await store.purge_expired(Retention(), 3)).other for _ in range(4)] == [2, 2, 2, 0]
+    assert [redis_server.execute("ZRANGE", name, 0, -1) for name in indexes] == [entries[:1]] * 2
+    assert (await bench.get(kept)).view == "suspended"
 
 
 async def test_a_newer_layout_is_left_alone(bench, redis_server):

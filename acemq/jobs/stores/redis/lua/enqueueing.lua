@@ -93,7 +93,7 @@ do
         end
       end
     end
-    if needs_memory then
+    if needs_memory and request.needs_room then
       check_room(request.max_active)
     end
     return holders

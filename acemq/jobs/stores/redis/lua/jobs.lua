@@ -163,7 +163,7 @@ do
     counts.active = counts.active + more
   end
 
-  -- Suspended jobs are no backlog. The entries that a version up to 0.3 has left behind count only until they are due.
+  -- Suspended jobs are no backlog. The retention removes the entries that releases up to 0.9 leave behind.
   function check_room(max_active)
     local beyond = Store:edit('counts').active - max_active
     if beyond > 0 and beyond > index.suspended:count({ first = stamp[now + 1], before = LAST_BYTE }) then
@@ -302,12 +302,12 @@ do
   end
 
   function Job.bury(job, reason, failure)
-    job.waiting = nil
     Job.note_failure(job, reason, failure)
     if is_half_done(job) then
       job.fault = HALF_DONE_FAULT
     end
     Job.finish(job, 'dead', 'dead')
+    job.waiting = nil -- only now, as it tells `Job.take` that the job is in the indexes of suspended jobs
     append(deaths, { job.id, job.fence, job.task, job.queue, job.attempt, reason, failure and failure.text or '' })
   end
 

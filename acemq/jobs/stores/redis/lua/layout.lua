@@ -2,7 +2,7 @@
 
 local LAYOUT_VERSION = 1
 
--- One record each: `layout`, `counts`, `retention`.
+-- One record each: `layout`, `counts`, `retention`, `sweep`.
 local Store = Records.of('store', { defaults = { active = 0, audited = 0 } })
 
 -- By the id of a job. Each step rewrites `job`, so all that is large has a record of its own.

@@ -223,7 +223,7 @@ do
   local function show_queue(queue)
     local shown, field = copy(queue), queue.paused_since and 'oldest_paused' or 'oldest_due'
     local suspended = index['suspended:' .. queue.name]:count({ first = stamp[now + 1], before = LAST_BYTE })
-    shown.suspended = math.min(suspended, queue.pending) -- Versions up to 0.3 have left entries behind.
+    shown.suspended = math.min(suspended, queue.pending) -- Releases up to 0.9 leave entries behind.
     shown.held_groups = count_held_groups(queue.name)
     for _, subqueue in ipairs(subqueues_of(queue.name)) do
       local first = subqueue.jobs:first()

@@ -1,10 +1,13 @@
 -- Deletes what is older than its retention. No key has a time-to-live, as its entries in indexes would stay.
 
 do
+  local LONGEST_LEAD = 24 * 60 * MINUTE -- as in `acemq.jobs.values.costs`
+
   function steps.lease_retention(request)
     local lease = Store:get('retention')
-    if lease and lease.worker ~= request.worker and lease.expires_at > now then
-      return lease.expires_at - now
+    local left = lease and lease.worker ~= request.worker and lease.expires_at - now or 0
+    if left > 0 and left <= LONGEST_LEAD then
+      return left
     end
     Store:put('retention', { worker = request.worker, expires_at = now + request.lease })
     return 0
@@ -66,6 +69,65 @@ do
     return #idle
   end
 
+  local function is_ahead(rate)
+    return (rate.latest_start or now) > now + LONGEST_LEAD
+  end
+
+  -- Reset the rates that have counted a start before the clock was set back. Returns the number of groups.
+  local function reset_rates_ahead(most)
+    for _, key in ipairs(index.rates:all()) do
+      if is_ahead(Rates:get(key)) then
+        windows[key]:reset()
+      end
+    end
+    local ids = map(GroupRates:by_time():descending({ first = stamp[now + LONGEST_LEAD] }, most), after_time)
+    local count = 0
+    GroupRates:load(ids)
+    for _, id in ipairs(ids) do
+      if is_ahead(GroupRates:get(id) or NONE) then
+        reset_group(string.match(id, '^(%S+) (.*)'))
+        count = count + 1
+      end
+    end
+    return count
+  end
+
+  local function is_entry_of_suspended(entry)
+    local job = Jobs:get(id_in_subqueue(entry))
+    return job and job.state == 'pending' and is_suspended(job) and stamp[job.due_at] == stamp[time_of(entry)]
+  end
+
+  -- Releases up to 0.9 leave a cancelled workflow in the indexes of suspended jobs.
+  -- A step reads at most `most` entries of these indexes, and the next one continues there.
+  local function purge_suspensions(most)
+    local names = map(index.queues:all(), function(queue)
+      return 'suspended:' .. queue
+    end)
+    append(names, 'suspended')
+    local start = Store:get('sweep') or { position = 1, after = '' }
+    local after, removed = start.after, 0
+    for position = start.position, #names do
+      local suspended = index[names[position]]
+      local entries = suspended:after(after, most)
+      Jobs:load(map(entries, id_in_subqueue))
+      for _, entry in ipairs(entries) do
+        if not is_entry_of_suspended(entry) then
+          suspended:remove(entry)
+          removed = removed + 1
+        end
+      end
+      if #entries == most then
+        Store:put('sweep', { position = position, after = entries[most] })
+        return removed
+      end
+      after, most = '', most - #entries
+    end
+    if Store:get('sweep') then
+      Store:put('sweep', nil)
+    end
+    return removed
+  end
+
   local function forget_empty_indexes()
     for _, group in ipairs(index.groups:all()) do
       local name = ':group:' .. group
@@ -95,8 +157,10 @@ do
         + purge_dated(Occurrences, retention.occurrences, most)
         + purge_dated(Scopes, request.scopes, most)
         + purge_dated(Workers, request.workers, most)
+        + purge_suspensions(most)
         + purge_starts(most)
-        + purge_idle_groups(most),
+        + purge_idle_groups(most)
+        + reset_rates_ahead(most),
     }
     if max(purged.done, purged.dead) < most then
       forget_empty_indexes()
