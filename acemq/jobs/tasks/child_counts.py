@@ -3,15 +3,12 @@
 from collections import Counter
 from datetime import datetime
 
-from acemq._util.aio import side_by_side
-from acemq._util.aio.portal import is_in_a_loop
 from acemq.jobs.formats.ids import derived_job_id, digest
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, Entries, signals_for
 from acemq.jobs.tasks.child_records import CHILD_RESULT
+from acemq.jobs.tasks.children import read_statuses
 from acemq.jobs.values import JobRecord, JobState
-
-MAX_READS_AT_ONCE = 100
 
 
 def wake_signal(wait: str) -> str:
@@ -26,11 +23,15 @@ def wake_job_id(parent: str, created_at: datetime, wait: str, wakes: int) -> str
 class ChildCounter:
     """It is valid until the next run of its workflow. Counts are the succeeded and the dead jobs."""
 
-    def __init__(self, job: JobRecord, entries: Entries, wait: str, total: int) -> None:
+    def __init__(
+        self, job: JobRecord, entries: Entries, wait: str, total: int, complete: set[str] | None = None
+    ) -> None:
+        """`complete` has the waking jobs whose dependencies have all succeeded. Later counters can share it."""
         self.total = total
         wakes = len(signals_for(wake_signal(wait), entries))
         self._wakes = [wake_job_id(job.id, job.created_at, wait, each) for each in (wakes, wakes - 1) if each >= 0]
         self._collected = {name.removeprefix(CHILD_RESULT) for name in entries if name.startswith(CHILD_RESULT)}
+        self._complete = set[str]() if complete is None else complete
         self._read: tuple[int, int] | None = None
 
     async def count(self, store: JobStore) -> tuple[int, int] | None:
@@ -45,14 +46,13 @@ class ChildCounter:
     async def _read_jobs(self, store: JobStore) -> tuple[int, int] | None:
         """A store forgets its counts when the last job ends, which may be long before the workflow collects them."""
         for job_id in self._wakes:
+            if job_id in self._complete:
+                return self.total, 0
             if (wake := await store.get(job_id)) is not None:
                 left = [each for each in wake.after if each not in self._collected]
-                states = Counter(await _states_of(store, left))
-                return self.total - len(left) + states[JobState.SUCCEEDED], states[JobState.DEAD]
+                states = Counter(job.state for job in await read_statuses(store, left))
+                done = self.total - len(left) + states[JobState.SUCCEEDED]
+                if done == self.total:
+                    self._complete.add(job_id)
+                return done, states[JobState.DEAD]
         return None
-
-
-async def _states_of(store: JobStore, ids: list[str]) -> list[JobState | None]:
-    if not is_in_a_loop():  # A view of Django makes its calls without one.
-        return [await store.state_of_job(job_id) for job_id in ids]
-    return await side_by_side(store.state_of_job, ids, most=MAX_READS_AT_ONCE)

@@ -2,7 +2,8 @@
 
 import asyncio
 import copy
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
+import math
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime
@@ -127,13 +128,20 @@ class JobHandle[R = Any]:
     def watch(self) -> AsyncGenerator[JobUpdate]:
         """Yield how far the job has come, at once and after each change, until it has succeeded or is dead.
 
-        It polls as `wait` does, so it can be one second late, and can miss a state that lasts less. It raises as `wait`
-        does, and `LookupError` if the job is not in the store.
+        It polls as `wait` does, after a few seconds only once a second. So it can be one second late, and can miss a
+        state that lasts less. It raises as `wait` does, and `LookupError` if the job is not in the store.
         """
+        pauses = _growing_pauses()
+        next_read = -math.inf
 
         async def poll(read: Callable[[JobStore], Awaitable[JobUpdate | None]]) -> JobUpdate:
+            nonlocal next_read
             async with self._waiting(None):
-                return await self._poll(read)
+                if (left := next_read - self._runtime.clock.monotonic()) > 0:
+                    await self._runtime.pause_between_reads(left)
+                update = await self._poll(read, pauses)
+            next_read = self._runtime.clock.monotonic() + next(pauses)
+            return update
 
         return JobWatch(self._read, poll)
 
@@ -153,9 +161,11 @@ class JobHandle[R = Any]:
         async with asyncio.timeout(seconds):
             yield
 
-    async def _poll[T](self, read: Callable[[JobStore], Awaitable[T | None]]) -> T:
+    async def _poll[T](
+        self, read: Callable[[JobStore], Awaitable[T | None]], pauses: Iterator[float] | None = None
+    ) -> T:
         """Repeat a read until it returns a value, also while the store is away."""
-        pause, longest = _POLL_SECONDS
+        pauses = pauses or _growing_pauses()
         while True:
             try:
                 if (found := await read(await self._runtime.opened())) is not None:
@@ -163,8 +173,7 @@ class JobHandle[R = Any]:
             except StoreUnavailableError as error:
                 if not error.transient:
                     raise
-            await self._runtime.pause_between_reads(pause)
-            pause = min(pause * 1.5, longest)
+            await self._runtime.pause_between_reads(next(pauses))
 
     async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
         is_state_enough = CURRENT_JOB.get() is None
@@ -194,6 +203,13 @@ class JobHandle[R = Any]:
 
     if not TYPE_CHECKING:
         __getattr__ = advising(HANDLE_METHODS)
+
+
+def _growing_pauses() -> Iterator[float]:
+    pause, longest = _POLL_SECONDS
+    while True:
+        yield pause
+        pause = min(pause * 1.5, longest)
 
 
 class Enqueuer:

@@ -44,6 +44,7 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         """The fencing token and the state with which the records were last read."""
         self._before_wait: Progress | None = None
         self._counters: list[ChildCounter] = []
+        self._complete_waits: set[str] = set()
         self._is_waiting = False
 
     async def asend(self, value: None) -> JobUpdate:
@@ -80,7 +81,9 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         waits = {key: wait for key, wait in begun_waits(entries).items() if wait.jobs}
         opened = [key for key in waits if is_open(key, entries)]
         keys = opened or sorted(waits, key=lambda key: (waits[key].position or 0, key))[-1:]
-        self._counters = [ChildCounter(job, entries, name_of_wait(key), waits[key].jobs or 0) for key in keys]
+        self._counters = [
+            ChildCounter(job, entries, name_of_wait(key), waits[key].jobs or 0, self._complete_waits) for key in keys
+        ]
         self._is_waiting = bool(opened) and job.finished_at is None
         self._before_wait = last_progress(entries)
         self._run = job.fence, job.state

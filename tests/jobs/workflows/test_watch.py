@@ -10,6 +10,7 @@ from acemq import FatalError
 from acemq.jobs import BlockingJobs, JobContext, JobFilter, Jobs, JobUpdate, Place
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.simulation import Link
 from tests.jobs.workflows.kills import open_world
 from tests.support.tiers import full_after
 
@@ -87,6 +88,33 @@ async def test_it_outlasts_an_outage_and_reads_the_records_only_after_a_run(worl
     world.link.refused.clear()
     await jobs.cancel((await jobs.read.page(Place.ACTIVE, JobFilter(task="page"))).rows[0].id, by="amy")
     assert (counts(await update), world.link.calls["steps"]) == ((0, 1, 4), 0)
+
+
+async def test_it_reads_once_a_second_however_fast_the_children_end_and_each_child_at_most_once(world, jobs):
+    page = jobs.task("page", queue="pages")(world.do)
+
+    @jobs.task("document")
+    async def document(job: JobContext):
+        calls = [page.options(delay=1 + number / 4).call(str(number)) for number in range(60)]
+        await job.wait_for_jobs("pages", await job.step("start", jobs.enqueue_many, calls))
+
+    handle = await document.enqueue()
+    link = Link(world.link.store)
+    watcher = Jobs(link, clock=world.clock).task("document")(document.function)
+
+    async def follow():
+        return [update async for update in watcher.handle(handle.id).watch()]
+
+    following = asyncio.ensure_future(follow())
+    await world.advance(5)
+    await jobs.queues.pause("default", by="amy")
+    link.calls.clear()
+    await world.advance(10)
+    assert link.calls == {"get": 10, "count_dependencies": 10}
+    await world.advance(3)
+    await jobs.queues.resume("default", by="amy")
+    await world.advance(3)
+    assert (counts((await following)[-1]), link.calls["statuses"], link.calls["state_of_job"]) == ((60, 0, 60), 1, 0)
 
 
 async def test_it_ends_with_a_dead_job_and_refuses_an_unknown_one(world, jobs):
