@@ -15,6 +15,7 @@ from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
 from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
+from acemq.ops.jobs.job_search import arguments_text
 from acemq.ops.jobs.workflows import unfinished_children
 from acemq.ops.processes.partition_load import busiest_key, handler_time
 from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
@@ -44,6 +45,7 @@ _templates = jinja2.Environment(
     auto_reload=False,
 )
 cast("dict[str, object]", _templates.filters).update(
+    arguments_text=arguments_text,
     as_json=formats.as_json,
     busiest_key=busiest_key,
     counted=counted,
@@ -54,10 +56,12 @@ cast("dict[str, object]", _templates.filters).update(
     handler_time=handler_time,
     is_step_retrying=is_step_retrying,
     job_facts=facts.job_facts,
+    cause_of_hold=facts.cause_of_hold,
     number=formats.number,
     offset=offset,
     packed=packed,
     prose=formats.prose,
+    purpose=facts.purpose_of,
     rate=formats.rate,
     record_facts=facts.record_facts,
     sentence=formats.sentence,

@@ -7,8 +7,10 @@ import msgspec
 
 from acemq.jobs.formats.headers import expiry_of, is_reserved, timeout_of
 from acemq.jobs.formats.step_failures import is_step_retrying
+from acemq.jobs.stores.signals import BUILT_IN_PURPOSES
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.values import JobRecord, JobState, JobView
+from acemq.jobs.values.records import HoldCause
 from acemq.ops.base.wording import counted
 from acemq.ops.jobs.workflows import summary_of
 lazy from acemq.jobs import JobWait
@@ -20,6 +22,13 @@ type Facts = list[tuple[str, object]]
 
 MAX_BODY_BYTES = 64 * 1024
 MAX_SHOWN_DEPENDENCIES = 5
+_HOLD_CAUSES: dict[HoldCause, str] = {
+    "breaker": "the circuit breaker of its task is open",
+    "throttled": "another service has throttled a job of its group",
+    "group_rate": "its group has used up its rate",
+    "task_rate": "its task has used up its rate",
+    "queue_rate": "its queue has used up its rate limit",
+}
 _BEYOND_ASCII = re.compile(r"[^\x00-\x7e]")
 
 
@@ -92,6 +101,7 @@ def job_facts(details: JobDetails) -> Facts:
     has_due_time = job.view is not JobView.SUSPENDED and (job.finished_at is None or job.due_at <= job.finished_at)
     facts: Facts = [
         ("task", job.task),
+        ("purpose", purpose_of(job)),
         ("queue", job.queue),
         ("state", state_of(job)),
         ("next step", details.next_step),
@@ -100,6 +110,7 @@ def job_facts(details: JobDetails) -> Facts:
         ("due", job.due_at if has_due_time else None),
         ("expires", None if job.requeued_by else expiry_of(job.headers, job.scheduled_for or job.created_at)),
         ("timeout", timeout_of(job.headers)),
+        ("held because", cause_of_hold(job)),
         ("held until", job.until if job.view is JobView.HELD else None),
         ("schedule", job.schedule),
         ("node", job.node or None),
@@ -117,11 +128,18 @@ def job_facts(details: JobDetails) -> Facts:
         ("unread signals", ", ".join(details.unread_signals) or None),
         ("saga", saga and str(saga)),
         ("cancelled by", job.cancel_requested_by),
+        ("cancel of children", details.unfinished_cancel),
         ("error", error_line(job.error_type, job.last_error) or None),
         ("fault", job.fault or None),
         ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
     ]
     return [fact for fact in facts if fact[1] is not None]
+
+
+def purpose_of(job: JobRecord) -> str | None:
+    """Say what a job of acemq itself is for."""
+    purpose = BUILT_IN_PURPOSES.get(job.task)
+    return purpose and f"This job of acemq itself {purpose}."
 
 
 def _wait_facts(wait: JobWait) -> Facts:
@@ -148,6 +166,10 @@ def awaited(wait: JobWait) -> str:
 def _dependencies(job: JobRecord) -> str:
     more = len(job.after) - MAX_SHOWN_DEPENDENCIES
     return ", ".join(job.after[:MAX_SHOWN_DEPENDENCIES]) + (f" and {more:,} more; see --json" if more > 0 else "")
+
+
+def cause_of_hold(job: JobRecord) -> str | None:
+    return None if job.held_by is None else _HOLD_CAUSES[job.held_by]
 
 
 def state_of(job: JobRecord) -> str:

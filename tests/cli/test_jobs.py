@@ -138,8 +138,15 @@ async def test_a_workflow_shows_its_children_and_is_cancelled_with_them(jobs):
     await jobs.run("default", until_idle=True)
     assert "1 of 3 done" in (await run("show", handle.id)).out
     assert (await run("cancel", "--task", "parent", "--children", "--yes")).code == ExitCode.USAGE
-    for said in ("The job is cancelled", "The job had ended"):
-        ended = await run("cancel", handle.id, "--children")
-        assert (ended.code, said in ended.out, "unfinished children" in ended.out) == (0, True, True)
+    assert "leaves 2 unfinished children. To cancel those too" in " ".join((await run("cancel", handle.id)).out.split())
+    ended = await run("cancel", handle.id, "--children")
+    assert (ended.code, "The job had ended before. Cancelled: 2 children." in ended.out) == (0, True)
+    shown = " ".join((await run("show", handle.id)).out.split())
+    assert "cancel of children It waits for a worker of queue default" in shown
+    assert f"jobs requeue {handle.id} --children" in shown
     await jobs.run("default", until_idle=True)
     assert sorted(job.task for job in (await jobs.dead.page()).rows) == ["child", "child", "parent"]
+    assert "cancel of children" not in (await run("show", handle.id)).out
+    assert (await run("requeue", "--task", "parent", "--children")).code == ExitCode.USAGE
+    assert (await run("requeue", handle.id, "--children")).code == 0
+    assert (await jobs.dead.page()).rows == []

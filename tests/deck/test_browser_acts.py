@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 from decimal import Decimal
+from urllib.parse import urljoin
 
 import pytest
 from axe_playwright_python.async_playwright import Axe
@@ -10,12 +11,13 @@ from playwright.async_api import expect
 from acemq.deck import Deck, Operator
 from acemq.deck.acts import bulk
 from acemq.deck.token_gate import TokenGate
-from acemq.jobs import Place
+from acemq.jobs import Jobs, Place
 from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.deck.shop import OWN_PAGE, Visitor
+from tests.deck.test_children import document_of
 from tests.deck.twins import bodies_left, fail, until_dead
 
 TOKEN = "a-token-with-thirty-two-characters"
@@ -196,3 +198,29 @@ async def test_a_stopped_replay_shows_its_final_count(calm_shop, site, browser, 
     await expect(page.get_by_role("link", name="See what is left")).to_be_visible()
     replayed = 500 - await calm_shop.depth()
     await expect(page.locator(".verdict")).to_have_text(f"{replayed} of 500 replayed")
+
+
+async def test_a_fan_out_is_cancelled_and_requeued_with_all_its_children(browser, tmp_path):
+    jobs = Jobs("memory://")
+    document = document_of(jobs, 300, 162)
+    gate = TokenGate(TOKEN, Operator("amy", "purge"), asks=True)
+    async with jobs, serving(gate.around(Deck(jobs=jobs, authorize=gate.operator_of))) as address:
+        handle = await document.enqueue()
+        await jobs.run("default", "pages", until_idle=True)
+        page = await open_as(browser, address)
+        await page.goto(urljoin(page.url, f"jobs/{handle.id}"))
+        await page.get_by_role("link", name="Cancel with its children…").click()
+        await confirm(page, "cancel 138")
+        await expect(page.get_by_text("162 children succeeded, 138 children cancelled")).to_be_visible()
+        await expect(
+            page.get_by_text("It waits for a worker of queue default, which has no live worker")
+        ).to_be_visible()
+        for width in (390, 1280):
+            await page.set_viewport_size({"width": width, "height": 900})
+            await page.screenshot(path=tmp_path / f"cancelled-{width}.png")
+            assert await page.evaluate(FIND_PROBLEMS) == []
+        await page.get_by_role("link", name="Requeue with its children…").click()
+        await page.get_by_role("button", name="Requeue them").click()
+        await expect(page.get_by_text("Requeued 139 jobs.")).to_be_visible()
+        await jobs.run("default", "pages", until_idle=True)
+        assert (await handle.get()).state == "succeeded"

@@ -1,10 +1,16 @@
-"""The page of a workflow counts its children, and cancels them with it."""
+"""The page of a workflow counts its children, and cancels and requeues them with it."""
 
-from acemq import FatalError
+import pytest
+
+from acemq import FatalError, JobRefusedError
 from acemq.deck import Deck
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext, JobFilter, Jobs, Place
+from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.testing import JobsHarness
 from tests.deck.shop import Visitor, by_header
+from tests.jobs.databases import new_database
+from tests.jobs.workflows.kills import open_world
+from tests.support.tiers import full_after
 
 
 async def test_a_workflow_shows_how_many_children_are_done_and_is_cancelled_with_them():
@@ -31,8 +37,7 @@ async def test_a_workflow_shows_how_many_children_are_done_and_is_cancelled_with
         assert (await amy.press(form, "Cancel them")).status == 400
         assert (await handle.get()).state == "pending"
         answer = await amy.press(form, "Cancel them", confirm="cancel 1")
-        assert "cancels its unfinished children" in answer.text
-        assert "Cancel its children" in answer.text
+        assert "Cancelled: 1 child." in answer.text
         await h.advance(1)
         assert sorted(job.reason for job in await h.dead()) == ["cancelled", "cancelled", "fatal"]
         shown = await amy.open(f"jobs/{handle.id}")
@@ -45,3 +50,91 @@ async def test_a_workflow_shows_how_many_children_are_done_and_is_cancelled_with
         await jobs.dead.requeue(handle.id, by="amy")
         await h.advance(1)
         assert "Next step: requeue its cancelled children first" in (await amy.open(f"jobs/{handle.id}")).text
+
+
+def document_of(jobs, pages, due):
+    """The first pages are due at once, and the others after an hour."""
+    page = jobs.task("page", queue="pages")(lambda number: None)
+
+    @jobs.task("document")
+    async def document(job: JobContext):
+        calls = [page.options(delay=3600 * (number >= due)).call(number) for number in range(pages)]
+        await job.wait_for_jobs("pages", await job.step("start", jobs.enqueue_many, calls))
+
+    return document
+
+
+@pytest.mark.parametrize("kind", full_after(1, ["memory", "postgresql", "redis"]))
+async def test_all_children_are_counted_and_a_requeue_brings_the_cancelled_ones_back(request, kind):
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        jobs = world.jobs
+        amy, handle = Visitor(Deck(jobs=jobs, authorize=by_header)), await document_of(jobs, 66, 4).enqueue()
+        await world.advance(1)
+        await jobs.queues.pause("default", by="amy")
+        form = await amy.press(await amy.open(f"jobs/{handle.id}"), "Cancel with its children")
+        assert "Cancel document with 62 unfinished children" in form.text
+        shown = await amy.press(form, "Cancel them", confirm="cancel 62")
+        counts = "4 children succeeded, 62 children cancelled"
+        assert counts in shown.text
+        assert counts in (await amy.open(f"explain/{handle.id}")).text
+        assert "Cancel its children" not in shown.text
+        assert "is under way. It waits for a worker of queue default, which is paused." in shown.text
+        form = await amy.press(shown, "Requeue with its children")
+        assert "Requeue document with 62 cancelled children" in form.text
+        shown = await amy.press(form, "Requeue them")
+        assert ("Requeued 63 jobs." in shown.text, "under way" in shown.text) == (True, False)
+        await jobs.queues.resume("default", by="amy")
+        assert (await world.run(handle)).state == "succeeded"
+
+
+async def test_a_requeue_reaches_each_level_and_leaves_a_workflow_whose_child_stays_dead():
+    async with open_world() as world:
+        jobs, document = world.jobs, document_of(world.jobs, 2, 0)
+        first = await jobs.task("first")(lambda: None).options(delay=60).enqueue()
+        cover = jobs.task("cover")(lambda: None).options(after=[first])
+
+        @jobs.task("book")
+        async def book(job: JobContext):
+            await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, [document.call(), cover.call()]))
+
+        amy, handle = Visitor(Deck(jobs=jobs, authorize=by_header)), await book.enqueue()
+        await world.advance(1)
+        await handle.cancel(children=True)
+        await first.cancel()
+        await world.advance(1)
+        form = await amy.open("acts/requeue-with-children", job=handle.id)
+        answer = await amy.press(form, "Requeue them")
+        assert "Requeued 3 jobs. Skipped 1: a job that it waits for is dead" in answer.text
+        assert (await handle.get()).reason == "cancelled"
+        await jobs.dead.requeue(first.id, by="amy")
+        assert "Requeued 2 jobs." in (await amy.press(form, "Requeue them")).text
+        assert (await world.run(handle)).state == "succeeded"
+
+
+async def test_a_cancel_without_children_says_how_many_it_leaves():
+    async with open_world() as world:
+        amy, handle = Visitor(Deck(jobs=world.jobs, authorize=by_header)), await document_of(world.jobs, 3, 1).enqueue()
+        await world.advance(1)
+        answer = await amy.press(await amy.open(f"jobs/{handle.id}"), "Cancel this job")
+        assert "The cancel leaves 2 unfinished children." in answer.text
+        assert "Cancel its children" in answer.text
+
+
+async def test_the_job_that_wakes_a_workflow_is_explained_and_neither_cancelled_nor_edited():
+    async with open_world() as world:
+        jobs = world.jobs
+        amy, handle = Visitor(Deck(jobs=jobs, authorize=by_header)), await document_of(jobs, 1, 0).enqueue()
+        other = await jobs.task("mail")(lambda to: None).options(delay=3600).enqueue("ben")
+        await world.advance(1)
+        (wake,) = (await jobs.read.page(Place.ACTIVE, JobFilter(task=WAKE_TASK))).rows
+        for change in ({"priority": 5}, {"arguments": {}}):
+            with pytest.raises(JobRefusedError, match="wakes a workflow"):
+                await jobs.edit(wake.id, revision=wake.revision, by="amy", **change)
+        shown = await amy.open(f"jobs/{wake.id}")
+        assert ("wakes a workflow" in shown.text, "Cancel this job" in shown.text) == (True, False)
+        assert (await amy.post("acts/cancel-job", job=wake.id)).status == 400
+        preview = await amy.open("acts/cancel-jobs", id=[wake.id, other.id])
+        assert ('{"to":"ben"}' in preview.text, WAKE_TASK in preview.text) == (True, False)
+        result = await amy.press(preview, "Cancel 2", confirm="cancel 2")
+        assert "a job of acemq itself" in result.text
+        assert (await world.run(handle, 3700)).state == "succeeded"

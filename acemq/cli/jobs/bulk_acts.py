@@ -14,21 +14,33 @@ from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.jobs.changing import Delay, NewPriority
-from acemq.cli.jobs.reading import OfError, OfFault, OfGroup, OfLock, OfQueue, OfReason, OfTag, OfTask
+from acemq.cli.jobs.reading import (
+    LISTED_CHARACTERS,
+    OfError,
+    OfFault,
+    OfGroup,
+    OfLock,
+    OfQueue,
+    OfReason,
+    OfTag,
+    OfTask,
+)
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError
-from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, Place, Requeue
+from acemq.jobs.values import Acted, Actor, CancelResult, JobFilter, JobRecord, Place, Requeue
 from acemq.jobs.values.records import SLOWEST_PER_SECOND
 lazy from acemq.jobs import Jobs
 lazy from acemq.jobs.admin.dead_jobs import check_requeue
 lazy from acemq.jobs.admin.readers import ALL
+lazy from acemq.jobs.limits import cut
 lazy from acemq.jobs.tasks.deaths import error_line
 lazy from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
 lazy from acemq.ops.jobs import bulk_jobs, workflows
+lazy from acemq.ops.jobs import children as family
 lazy from acemq.ops.jobs import jobs as ops
 lazy from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
-lazy from acemq.ops.jobs.job_search import error_in
+lazy from acemq.ops.jobs.job_search import arguments_text, error_in
 
 commands = typer.Typer()
 
@@ -78,17 +90,29 @@ def cancel_jobs(
 
         return _by_filter(store, "cancel", chosen, act, dry_run=dry_run, yes=yes)
     _refuse_filter(match, older_than, everything, dry_run)
-    more = f" {ops.CHILDREN_FOLLOW}" if children else ""
-    match result := store.run(lambda jobs: ops.cancel(jobs, id, by=actor, note=note, children=children)):
+    return _cancel_one(store, id, actor, note, with_children=children)
+
+
+def _cancel_one(store: StoreAccess, id: str, actor: Actor, note: str, *, with_children: bool) -> None:
+    store.run(lambda jobs: ops.find_job(jobs, id))
+    # Thousands of children can take longer than `--timeout`. Each call of the store has a time limit of its own.
+    result = store.run(
+        lambda jobs: jobs.cancel(id, by=actor, note=note, children=with_children), has_own_limits=with_children
+    )
+    if with_children:
+        more = f" {store.run(lambda jobs: family.describe_cancelled(jobs, id))}"
+    else:
+        left = store.run(lambda jobs: family.describe_left(jobs, id))
+        more = left and f" {left} To cancel those too, repeat this with --children."
+    match result:
         case CancelResult.DONE:
-            return store.acted(store.run(lambda jobs: ops.describe_cancelled(jobs, id)) + more, result=result)
+            store.acted(store.run(lambda jobs: ops.describe_cancelled(jobs, id)) + more, result=result)
         case CancelResult.REQUESTED:
-            return store.acted(f"The job runs; its worker was asked to stop it.{more}", result=result)
-        case CancelResult.TOO_LATE if children:
-            return store.acted(f"The job had ended before.{more}", 0, {"ended": 1}, result=result)
+            store.acted(f"The job runs; its worker was asked to stop it.{more}", result=result)
         case _:
-            store.acted("The job had ended before.", 0, {"ended": 1}, result=result)
-            raise typer.Exit(ExitCode.REFUSED)
+            store.acted(f"The job had ended before.{more}", 0, {"ended": 1}, result=result)
+            if not with_children:
+                raise typer.Exit(ExitCode.REFUSED)
 
 
 @command(commands, "requeue", example="acemq jobs requeue --fault 3fa91c02 --rate 20", codes=CODES)
@@ -120,6 +144,9 @@ def requeue_jobs(
             description="Repeat this failed step or wait, although others have followed. Can be repeated.",
         ),
     ] = None,
+    children: Annotated[
+        bool, typer.Option("--children", description="First requeue the children that were cancelled with this job.")
+    ] = False,
     delay: Delay = None,
     priority: NewPriority = None,
     by: By = None,
@@ -129,6 +156,13 @@ def requeue_jobs(
     match = JobFilter(queue=queue, task=task, tag=tag, group=group, lock=lock, reason=reason, fault=fault, error=error)
     actor = operator(by)
     how = check_requeue(inspected, delay, priority, rate)
+    if children:
+        if repeat_step or not ids or len(ids) > 1:
+            raise ConfigurationError("--children needs the id of one job, and takes no filter or --repeat-step")
+        _refuse_filter(match, older_than, everything, dry_run)
+        store.run(lambda jobs: ops.find_job(jobs, ids[0]))
+        requeue = partial(family.requeue_with_children, job_id=ids[0], how=how, by=actor)
+        return _report(store, "requeue", store.run(requeue, has_own_limits=True))
     if repeat_step:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything, ids=tuple(ids or ()))
         return _repeat_steps(store, chosen, repeat_step, how, actor, dry_run=dry_run, yes=yes)
@@ -229,6 +263,10 @@ def _report(store: StoreAccess, verb: JobVerb, acted: Acted, **reasons: str) -> 
     bulk.report(store.output, result, "job", _DONE[verb], ops.SKIP_REASONS | reasons)
 
 
+def _arguments_of(job: JobRecord) -> str:
+    return cut(arguments_text(job), LISTED_CHARACTERS)
+
+
 def _by_filter(
     store: StoreAccess,
     verb: JobVerb,
@@ -246,12 +284,13 @@ def _by_filter(
     if not scope.most and fault is not None and chosen == JobSelection(match=JobFilter(fault=fault)):
         raise ConfigurationError(f"no dead job has fault {fault!r}; `acemq jobs faults` lists the faults")
     rows = [
-        (job.id, job.task, job.queue, error_line(job.error_type, job.last_error) or job.reason)
+        (job.id, job.task, job.queue, _arguments_of(job), error_line(job.error_type, job.last_error) or job.reason)
         for job in preview.examples
     ]
     place, _ = chosen.search(verb, scope.before)
     thing = _THINGS[place]
-    bulk.agree(output, preview, thing, ("ID", "TASK", "QUEUE", "LAST ERROR"), rows, dry_run=dry_run, yes=yes)
+    columns = ("ID", "TASK", "QUEUE", "ARGUMENTS", "LAST ERROR")
+    bulk.agree(output, preview, thing, columns, rows, dry_run=dry_run, yes=yes)
 
     def run(pace: Pace) -> BulkResult:
         return store.run(lambda jobs: act(jobs, scope, pace), has_own_limits=True)

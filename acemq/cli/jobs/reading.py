@@ -188,7 +188,8 @@ def show_job(
     if traceback := job.traceback or traceback_of(found.timeline):
         output.line()
         output.line(traceback)
-    store.advise(store.run(lambda jobs: remedies.for_job(jobs, job, found.failed_steps)))
+    cancelled = found.cancelled_children
+    store.advise(store.run(lambda jobs: remedies.for_job(jobs, job, found.failed_steps, cancelled_children=cancelled)))
 
 
 @command(commands, "attempts", example="acemq jobs attempts ID")

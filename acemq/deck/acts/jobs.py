@@ -24,7 +24,10 @@ from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.values import GROUP_LIMIT
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace, Preview
+from acemq.ops.base.wording import counted
+from acemq.ops.facts import cause_of_hold
 from acemq.ops.jobs import bulk_jobs, workflows
+from acemq.ops.jobs import children as family
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.bulk_jobs import JobSelection, JobVerb
 from acemq.ops.jobs.edited_arguments import editable_arguments, read_edited
@@ -60,7 +63,7 @@ async def _enqueue_form(visit: Visit) -> ActForm:
             FormInput("task", "Task", "choice", job and job.task, choices=dict(sorted(tasks.items()))),
             FormInput("arguments", "Arguments", "json", arguments, "A JSON object, by parameter name."),
             FormInput("queue", "Queue", hint=f"Empty: {same_queue}that of the task."),
-            FormInput("group", "Group", "text", job and job.group, "Empty: none."),
+            FormInput("group", "Group", "text", job and job.group, "Needed if the task has a rate for each group."),
             FormInput("priority", "Priority", "number", job and job.priority, "From -100 to 100."),
             FormInput("delay", "Delay in seconds", "number"),
         ],
@@ -81,6 +84,8 @@ async def _enqueue(visit: Visit) -> Response:
     if group := fields.text("group"):
         with blaming("group"):
             check_text("group", group, GROUP_LIMIT)
+    elif (known := tasks_of(visit.jobs).get(task)) is not None and known.defaults.group_rate is not None:
+        raise WrongField("group", "This task has a rate for each group, so its jobs need one. Fill in the group.")
     with blaming("arguments" if task in tasks_of(visit.jobs) else "task"):
         wait = timedelta(seconds=delay) if delay else None
         like = fields.text("like")
@@ -151,7 +156,10 @@ async def _arguments_text(visit: Visit, job: JobRecord) -> str:
 async def _run_now(visit: Visit) -> Response:
     id = visit.fields.required("job")
     await ops.edit(visit.jobs, id, by=visit.actor, changes={}, unset=(), priority=None, delay=timedelta())
-    return visit.done(address("jobs", id), "The job is due now.")
+    job = await visit.jobs.get(id)
+    cause = None if job is None else cause_of_hold(job)
+    said = "The job is due now." if cause is None else f"The job's delay has ended. It is still held, because {cause}."
+    return visit.done(address("jobs", id), said)
 
 
 async def _signal_form(visit: Visit) -> ActForm:
@@ -229,12 +237,11 @@ async def _cancel_children_form(visit: Visit) -> ActForm:
     details = await ops.details(visit.jobs, visit.fields.required("job"))
     job = details.job
     children = workflows.unfinished_children(details.timeline)
-    about = "up to " * any(each.state == "not read" for each in children)
-    those = f"{about}{len(children):,} unfinished {'child' if len(children) == 1 else 'children'}"
+    those = family.counted_children(len(children), "unfinished")
     return ActForm(
         heading=f"Cancel {those} of {job.task}" if job.finished_at else f"Cancel {job.task} with {those}",
         lead="They become dead jobs, as do their own children. A child with a dedupe key is left. "
-        "To resume the workflow, each of them needs a requeue first.",
+        "The workflow can be requeued together with them.",
         timeline=workflows.folded(children),
         button="Cancel them",
         to=address("acts", "cancel-children", job=job.id, shown=len(children)),
@@ -252,11 +259,37 @@ async def _cancel_children(visit: Visit) -> Response:
 
 async def _cancel_one(visit: Visit, *, children: bool = False) -> Response:
     id = visit.fields.required("job")
-    result = await ops.cancel(visit.jobs, id, by=visit.actor, note="", children=children)
+    await ops.find_job(visit.jobs, id)
+    result = await visit.jobs.cancel(id, by=visit.actor, children=children)
     said = await ops.describe_cancelled(visit.jobs, id) if result is CancelResult.DONE else _CANCELLED[result]
-    if children and result is not CancelResult.UNKNOWN:
-        said = ops.CHILDREN_FOLLOW if result is CancelResult.TOO_LATE else f"{said} {ops.CHILDREN_FOLLOW}"
-    return visit.done(address("jobs", id), said)
+    if children and result is CancelResult.TOO_LATE:
+        said = ""
+    of_children = await (family.describe_cancelled if children else family.describe_left)(visit.jobs, id)
+    return visit.done(address("jobs", id), f"{said} {of_children}".strip())
+
+
+async def _requeue_family_form(visit: Visit) -> ActForm:
+    details = await ops.details(visit.jobs, visit.fields.required("job"))
+    job = details.job
+    if not details.cancelled_children:
+        raise HTTPException(409, "This job is not dead, or none of its children is cancelled with it.")
+    return ActForm(
+        heading=f"Requeue {job.task} with {family.counted_children(details.cancelled_children, 'cancelled')}",
+        lead="The children that were cancelled with it run again, as do their own. The workflow then continues.",
+        button="Requeue them",
+        to=address("acts", "requeue-with-children", job=job.id),
+        back=address("jobs", job.id),
+        job=job.id,
+        inputs=[FormInput("inspected", "Inspected: also those whose work may be half done", "tick")],
+    )
+
+
+async def _requeue_family(visit: Visit) -> Response:
+    id = visit.fields.required("job")
+    how = check_requeue(bool(visit.fields.text("inspected")), None, None, None)
+    acted = await family.requeue_with_children(visit.jobs, id, how, by=visit.actor)
+    skipped = "".join(f" Skipped {count:,}: {REASONS[reason]}." for reason, count in acted.skipped.items())
+    return visit.done(address("jobs", id), f"Requeued {counted(acted.affected, 'job')}.{skipped}")
 
 
 async def _reveal(visit: Visit) -> Response:
@@ -308,6 +341,7 @@ ACTS = {
     "repeat-step": SingleAct(_repeat, _repeat_form),
     "cancel-job": SingleAct(_cancel_one),
     "cancel-children": SingleAct(_cancel_children, _cancel_children_form),
+    "requeue-with-children": SingleAct(_requeue_family, _requeue_family_form),
     "reveal": SingleAct(_reveal),
 }
 BULK_ACTS = {
@@ -315,7 +349,7 @@ BULK_ACTS = {
         verb="cancel",
         done="cancelled",
         thing="pending job",
-        lead="They become dead jobs, which can be requeued. Running jobs are left out.",
+        lead="They become dead jobs, which can be requeued. Running jobs and those of acemq itself are left out.",
         selected_by=(*FILTER_FIELDS, "all"),
         inputs=[FormInput("note", "Note for your colleagues")],
         preview=partial(_preview, "cancel"),

@@ -11,13 +11,13 @@ from acemq._util.builders import needs_await
 from acemq._util.checks import check_count
 from acemq.core.clock import Duration, optional_duration
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError, UnknownQueueError
-from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
+from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate, check_text
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.rules import PAGE_LIMIT, check_not_built_in
 from acemq.jobs.tasks.breaker_aliases import follow_operators
 from acemq.jobs.tasks.records import encode_edit
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Actor, BreakerState, GroupView, JobEdit, QueueView, Rate, Retention
+from acemq.jobs.values import GROUP_LIMIT, Actor, BreakerState, GroupView, JobEdit, QueueView, Rate, Retention
 
 MAX_STARTS_OF_QUEUE = 1_000_000
 """The limit of a queue counts no costs, and a store remembers each start of the last period."""
@@ -85,6 +85,18 @@ class Queues:
         check_count("most", most, most=PAGE_LIMIT)
         store = await self._runtime.opened()
         return await store.groups(name, most)
+
+    @needs_await("BlockingJobs(jobs).run(…)")
+    async def reset_group(self, name: str, group: str, *, by: str | Actor = "code") -> bool:
+        """End the hold of a group of the queue, and give it its whole `group_rate` again, as after a change of plan.
+
+        Returns `False` if the group was not held. Its starts are forgotten in either case.
+        """
+        check_job_name("queue", name)
+        check_text("group", group, GROUP_LIMIT)
+        actor = actor_of(by)
+        store = await self._store_to_change()
+        return await self._change(name, partial(store.reset_group, name, group, actor))
 
     @needs_await("BlockingJobs(jobs).run(…)")
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
@@ -190,6 +202,7 @@ async def with_arguments(
     record = await store.get(edit.id)
     if record is None:
         raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
+    check_not_built_in(record.id, record.task)
     payload, content_type = encode_edit(record, arguments, runtime.tasks.get(record.task), unchecked=unchecked)
     size = len("".join((payload, *record.headers, *record.headers.values())).encode())
     if size > (most := min(runtime.limits.payload, runtime.store.capabilities.max_payload)):

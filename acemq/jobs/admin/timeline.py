@@ -29,19 +29,22 @@ from acemq.jobs.stores.signals import (
     signals_for,
 )
 from acemq.jobs.tasks.child_records import CHILD_RESULT, enqueued_by, enqueued_ids, unpack_handles
+from acemq.jobs.tasks.children import read_statuses
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import taken_signals, unread_signals
-from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobStatus
 
 MAX_READ_CHILDREN = 50
-"""Each child costs a read of the store, and a workflow may have thousands."""
+"""Only so many children have their times and errors, as each costs a read. All have their state."""
 NO_POSITION = -1
 """The position of a record without a stamp. It comes before all others."""
 _KINDS_OF_FAILURE = ("retry", "failed", "cancelled")
+_READ_ORDER = {"dead": 0, "retrying": 0, "cancelled": 2, "succeeded": 3}
+"""Children with an error come first, and then those that go on."""
 _NO_TIME = datetime.min.replace(tzinfo=UTC)
 
 
@@ -55,7 +58,7 @@ class TimelineEntry(msgspec.Struct, frozen=True):
     """A step is `done`, `retrying`, `failed` or `cancelled`, and in a saga also `stopped` or `unresolved`.
 
     A wait is `waiting`, `ended`, `timed out`, `failed` or `cancelled`, and a signal is `received`. A child has the
-    state of its job, or is `retrying`, `cancelled`, `deleted` or `not read`.
+    state of its job, or is `retrying`, `cancelled` or `deleted`.
     """
     at: datetime | None = None
     """The end of a step's last attempt, the beginning of a wait, the arrival of a signal, or the enqueue of a child.
@@ -130,8 +133,7 @@ class JobTimeline:
         listed = {each.job_id for each in entries}
         awaited = (name.removeprefix(CHILD_RESULT) for name in self._entries if name.startswith(CHILD_RESULT))
         entries += [self._child(job_id, job_id, None) for job_id in sorted(awaited) if job_id not in listed]
-        jobs = {job_id: await self._runtime.store.get(job_id) for job_id in self._children_to_read(entries)}
-        return [_with_job(each, jobs[each.job_id]) if each.job_id in jobs else each for each in entries]
+        return await self._with_children_read(entries)
 
     def steps_and_waits(self) -> list[PlacedEntry]:
         steps = list(self._recorded_steps())
@@ -334,13 +336,18 @@ class JobTimeline:
     # Children
 
     def _child(self, job_id: str, task: str, at: datetime | None) -> TimelineEntry:
-        state = "succeeded" if CHILD_RESULT + job_id in self._entries else "not read"
+        """Return a child as it is shown if the store no longer has it."""
+        state = "succeeded" if CHILD_RESULT + job_id in self._entries else "deleted"
         return TimelineEntry("child", task, state, at, job_id=job_id)
 
-    def _children_to_read(self, entries: Sequence[TimelineEntry]) -> list[str]:
-        """Return the ids of the children, beginning with those whose success the workflow has not recorded."""
-        unfinished_first = sorted(entries, key=lambda each: each.state == "succeeded")
-        return [each.job_id for each in unfinished_first if each.job_id is not None][:MAX_READ_CHILDREN]
+    async def _with_children_read(self, entries: Sequence[TimelineEntry]) -> list[TimelineEntry]:
+        store = self._runtime.store
+        found = await read_statuses(store, (each.job_id for each in entries if each.job_id is not None))
+        statuses = {job.id: job for job in found}
+        entries = [_with_status(each, statuses[each.job_id]) if each.job_id in statuses else each for each in entries]
+        telling = sorted(found, key=lambda job: _READ_ORDER.get(_state_of_child(job), 1))[:MAX_READ_CHILDREN]
+        jobs = {each.id: job for each in telling if (job := await store.get(each.id))}
+        return [_with_job(each, jobs[each.job_id]) if each.job_id in jobs else each for each in entries]
 
 
 def noted_name(entry: TimelineEntry) -> str:
@@ -361,19 +368,23 @@ def _place_of_signal(placed: Sequence[PlacedEntry], at: datetime, reader: str | 
     return len(placed)
 
 
-def _with_job(child: TimelineEntry, job: JobRecord | None) -> TimelineEntry:
-    if job is None:
-        return child if child.state == "succeeded" else replace(child, state="deleted")
-    is_retrying = job.view is JobView.RETRYING or is_step_retrying(job)
-    state = "retrying" if is_retrying else str(job.state)
-    error = error_line(job.error_type, job.last_error) or None
+def _state_of_child(job: JobStatus | JobRecord) -> str:
     if job.state is JobState.DEAD and job.reason is DeadReason.CANCELLED:
-        state = "cancelled"
-    elif job.state is JobState.DEAD and job.reason is not None:
+        return "cancelled"
+    return "retrying" if job.state is JobState.PENDING and job.attempt else str(job.state)
+
+
+def _with_status(child: TimelineEntry, job: JobStatus) -> TimelineEntry:
+    return replace(child, name=job.task, state=_state_of_child(job), attempts=job.attempt or None)
+
+
+def _with_job(child: TimelineEntry, job: JobRecord) -> TimelineEntry:
+    state = "retrying" if is_step_retrying(job) else _state_of_child(job)
+    error = error_line(job.error_type, job.last_error) or None
+    if state == "dead" and job.reason is not None:
         error = error or job.reason.meaning
     return replace(
         child,
-        name=job.task,
         state=state,
         at=job.created_at,
         began_at=job.created_at,

@@ -316,7 +316,10 @@ class JobStore(Protocol):
         """
         ...
 
-    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult: ...
+    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
+        """Cancel a job. An unfinished one must pass `check_not_built_in` of `acemq.jobs.stores.rules`."""
+        ...
+
     async def cancel_pending(self, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
         """Cancel those of at most 500 jobs that are pending under these tokens, as `cancel` does. Returns their ids.
 

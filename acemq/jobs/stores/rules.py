@@ -9,7 +9,7 @@ from typing import Any, TypedDict, Unpack
 from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
-from acemq.jobs.stores.signals import CANCEL_TASK
+from acemq.jobs.stores.signals import BUILT_IN_PURPOSES, CANCEL_TASK
 from acemq.jobs.values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
 from acemq.jobs.values.schedules import NewOccurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
 
@@ -101,6 +101,20 @@ def check_cap(most: int | None) -> None:
 def check_revision(what: str, *, seen: int, found: int) -> None:
     if seen != found:
         raise StaleRevisionError(what, seen=seen, found=found)
+
+
+def check_not_built_in(job_id: str, task: str) -> None:
+    """Refuse the cancel or the edit of a job of acemq itself."""
+    if task in BUILT_IN_PURPOSES:
+        raise built_in_refusal(job_id, task)
+
+
+def built_in_refusal(job_id: str, task: str) -> JobRefusedError:
+    rule = (
+        f"belongs to acemq itself, and cannot be cancelled or edited: it {BUILT_IN_PURPOSES[task]}. "
+        "Let it run, and change the workflow instead, whose id is the argument job_id"
+    )
+    return JobRefusedError("job", job_id, rule)
 
 
 def check_edit_of_dead(edit: JobEdit) -> None:

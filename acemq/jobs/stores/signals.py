@@ -57,7 +57,11 @@ WAKE_TASK = "acemq.wake"
 """The task that wakes a job after the jobs for which it waits. Every worker runs it."""
 CANCEL_TASK = "acemq.cancel"
 """The task that cancels the children of a job after its end. Every worker since 0.9 runs it."""
-BUILT_IN_TASKS = frozenset({WAKE_TASK, CANCEL_TASK})
+BUILT_IN_PURPOSES = {
+    WAKE_TASK: "wakes a workflow when the jobs that it waits for have ended",
+    CANCEL_TASK: "cancels the jobs that a cancelled workflow has left",
+}
+BUILT_IN_TASKS = frozenset(BUILT_IN_PURPOSES)
 
 
 class SignalType(msgspec.Struct, frozen=True):

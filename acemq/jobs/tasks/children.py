@@ -76,16 +76,9 @@ class Children:
             if child.has_ended:
                 await self.cancel_waiting_levels(child, actor, note)
 
-    async def cancelled_with(self, parent: AnyJob) -> list[str]:
-        """Return the jobs that the cancel of this one has ended, at any depth, in the order for their requeue.
-
-        That is the order of enqueue, but each job comes after its own children.
-        """
-        ids: list[str] = []
-        for child in reversed(await self.of(parent)):
-            if is_cancelled_with(parent.id, child):
-                ids += (*await self.cancelled_with(child), child.id)
-        return ids
+    async def cancelled_with(self, parent: AnyJob) -> list[JobStatus]:
+        """Return the direct children that the cancel of this job has ended, in the order of their enqueue."""
+        return [child for child in reversed(await self.of(parent)) if is_cancelled_with(parent.id, child)]
 
 
 async def read_statuses(store: JobStore, ids: Iterable[str]) -> list[JobStatus]:

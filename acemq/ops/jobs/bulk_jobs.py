@@ -20,9 +20,11 @@ from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import Cursor, Requeue
 from acemq.ops.base.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.jobs.job_search import with_plain_arguments
 from acemq.ops.jobs.jobs import list_jobs
 from acemq.ops.jobs.references import ids_referred_to
 
@@ -81,7 +83,8 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
     if selection.ids:
         ticked = await _ticked(store, selection.ids, place, match, None)
         scope = BulkScope(most=len(ticked), before=now)
-        examples = [readable(job, tasks_of(jobs)) for job in ticked[:MAX_EXAMPLES]]
+        shown = [job for job in ticked if not _is_spared(verb, job)][:MAX_EXAMPLES]
+        examples = [with_plain_arguments(readable(job, tasks_of(jobs))) for job in shown]
         return Preview(verb=verb, scope=scope, examples=examples, more=False)
     count = await store.count(place, match, MAX_ITEMS)
     scope = BulkScope(most=count.value, before=now)
@@ -89,8 +92,12 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
         scope = await _first_to_die(store, selection, now)
     page = await list_jobs(jobs, *selection.search(verb, scope.before), MAX_EXAMPLES)
     skipped = await cancelled_among(store, match, page.rows) if verb == "requeue" else set[str]()
-    examples = [job for job in page.rows if job.id not in skipped]
+    examples = [job for job in page.rows if job.id not in skipped and not _is_spared(verb, job)]
     return Preview(verb=verb, scope=scope, examples=examples, more=not count.exact)
+
+
+def _is_spared(verb: JobVerb, job: JobRecord) -> bool:
+    return verb == "cancel" and job.task in BUILT_IN_TASKS
 
 
 async def _first_to_die(store: JobStore, selection: JobSelection, now: datetime) -> BulkScope:
@@ -116,6 +123,8 @@ async def cancel(
     """Cancel pending jobs. One that starts between the read and its cancel is asked to stop."""
 
     async def cancel_one(batch: Sequence[JobRecord]) -> Acted:
+        if _is_spared("cancel", batch[0]):
+            return Acted(skipped={"built_in": 1})
         if await jobs.cancel(batch[0].id, by=by, note=note) in (CancelResult.DONE, CancelResult.REQUESTED):
             return Acted(affected=1, sample=(batch[0].id,))
         return Acted(skipped={"gone": 1})

@@ -13,7 +13,6 @@ from acemq.jobs import (
     Acted,
     Actor,
     AttemptRecord,
-    CancelResult,
     Count,
     DeadReason,
     Dedupe,
@@ -36,6 +35,7 @@ from acemq.jobs.formats.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
+from acemq.jobs.stores.rules import check_not_built_in
 from acemq.jobs.tasks.cancels import CHILDREN_FIRST
 from acemq.jobs.tasks.signals import names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
@@ -44,6 +44,7 @@ from acemq.jobs.values.lag import Lag, lag_of
 from acemq.ops.base.audit import audit_act
 from acemq.ops.base.trend import Trend
 from acemq.ops.base.wording import counted
+from acemq.ops.jobs.children import children_of, describe_unfinished_cancel
 from acemq.ops.jobs.edited_arguments import editable_arguments, read_argument, read_edited
 from acemq.ops.jobs.job_search import search_jobs, with_plain_arguments
 from acemq.ops.jobs.runs import queue_trends
@@ -56,6 +57,8 @@ REPEAT_WINDOW = timedelta(days=1)
 """A form that is sent again within this time enqueues no second job."""
 
 SKIP_REASONS = {
+    "built_in": "a job of acemq itself, which a workflow needs; it ends by itself",
+    "children": "one of its cancelled children was skipped, and it cannot continue without that one",
     "gone": "not dead, or not in this store",
     "cancelled": "it was cancelled, or its dependency is deleted; requeue it by its id, or filter by its reason",
     "dependency": "a job that it waits for is dead; requeue that one",
@@ -65,7 +68,6 @@ SKIP_REASONS = {
     "referred_to": "an unfinished job may still need its result; let that one end, or purge this one by its id",
 }
 """Explanations of the keys of `Acted.skipped`."""
-CHILDREN_FOLLOW = "A worker of its queue cancels its unfinished children, except those with a dedupe key."
 
 
 class JobDetails(NamedTuple):
@@ -82,6 +84,10 @@ class JobDetails(NamedTuple):
     timeline: Sequence[TimelineEntry] = ()
     failed_steps: Sequence[str] = ()
     """The steps of a dead job that a requeue repeats only if it names them."""
+    unfinished_cancel: str | None = None
+    """What a cancel of its children still waits for."""
+    cancelled_children: int = 0
+    """The number of direct children that have died with the cancel of this dead job."""
 
 
 class _KeptValue(msgspec.Struct):
@@ -116,7 +122,7 @@ async def list_jobs(jobs: Jobs, place: Place, match: JobFilter, most: int) -> Pa
 async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) -> JobDetails:
     """Return a job with its history. `revealed_by` shows its redacted arguments, which the audit records."""
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
-    job = with_plain_arguments(revealed or await _find_job(jobs, job_id))
+    job = with_plain_arguments(revealed or await find_job(jobs, job_id))
     saga = await jobs.read.saga(job_id)
     steps = [] if saga is not None else [str(each) for each in await jobs.read.steps(job_id)]
     if (progress := await jobs.read.progress(job_id)) is not None:
@@ -127,7 +133,17 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
     timeline = await read_timeline(job, runtime_of(jobs))
     failed = await failed_steps_of(jobs, job)
     next_step = _next_step(job, saga, failed, timeline)
-    return JobDetails(job, history, steps, next_step, saga, waits, unread, timeline, failed)
+    return await _with_children(jobs, JobDetails(job, history, steps, next_step, saga, waits, unread, timeline, failed))
+
+
+async def _with_children(jobs: Jobs, found: JobDetails) -> JobDetails:
+    job = found.job
+    if not (states := {each.state for each in found.timeline if each.kind == "child"}):
+        return found
+    may_resume = job.state is JobState.DEAD and found.saga is None and "cancelled" in states
+    cancelled = await (await children_of(jobs)).cancelled_with(job) if may_resume else []
+    unfinished = await describe_unfinished_cancel(jobs, job)
+    return found._replace(unfinished_cancel=unfinished, cancelled_children=len(cancelled))
 
 
 async def failed_steps_of(jobs: Jobs, job: JobRecord) -> list[str]:
@@ -197,10 +213,6 @@ async def result_text(jobs: Jobs, job_id: str) -> str | None:
         return kept.value.payload
 
 
-async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str, children: bool = False) -> CancelResult:
-    return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note, children=children)
-
-
 async def describe_cancelled(jobs: Jobs, job_id: str) -> str:
     """Tell the operator what the cancel of a job leaves behind. A saga has advice of its own."""
     done = sum(each.state == "done" for each in await jobs.read.steps(job_id))
@@ -217,7 +229,7 @@ async def signal(
 ) -> tuple[bool, str]:
     """Send a signal whose value is given as JSON. Returns whether it counts, and what happens now."""
     value = None if json is None else read_value(json, await awaited_type(jobs, job_id, name))
-    waits = await jobs.read.waits((await _find_job(jobs, job_id)).id)
+    waits = await jobs.read.waits((await find_job(jobs, job_id)).id)
     awaited = [each for wait in waits for each in wait.signal_names]
     if not await jobs.signal(job_id, name, value, id=id, by=by):
         if any(name in wait.signals for wait in waits):
@@ -251,7 +263,9 @@ async def enqueue(
         known = ", ".join(sorted({each.name for each in tasks.values()}))
         advice = f"the tasks are: {known}" if known else "name its Jobs with --app MODULE:NAME"
         raise ConfigurationError(f"there is no task {name!r} in this program; {advice}")
-    earlier = None if like is None else await _find_job(jobs, like)
+    if group is None and task.defaults.group_rate is not None:
+        raise ConfigurationError(f"task {name!r} has a rate for each group, so its jobs need one; give it with --group")
+    earlier = None if like is None else await find_job(jobs, like)
     configured: ConfiguredTask[..., Any] = task
     if earlier and tasks.get(earlier.task) is task:
         configured = _as_before(task, earlier, delay)
@@ -298,7 +312,8 @@ async def edit(
     delay: Duration | None,
 ) -> JobRecord:
     """Change a job that waits or is dead. Arguments that are neither in `changes` nor in `unset` stay."""
-    job = await _find_job(jobs, job_id)
+    job = await find_job(jobs, job_id)
+    check_not_built_in(job.id, job.task)
     arguments = None
     if changes or unset:
         arguments = await read_edited(jobs, job.id, await _changed_arguments(jobs, job, changes, unset))
@@ -344,6 +359,13 @@ async def cap_groups(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> t
     return is_changed, f"Queue {name} {effect}."
 
 
+async def reset_group(jobs: Jobs, name: str, group: str, *, by: Actor) -> str:
+    """End the hold of a group. Returns the effect."""
+    was_held = await jobs.queues.reset_group(name, group, by=by)
+    hold = "is no longer held" if was_held else "was not held"
+    return f"Group {group!r} of queue {name} {hold}, and has its whole rate again."
+
+
 async def set_retention(jobs: Jobs, name: str, *, done: Duration | None, dead: Duration | None, by: Actor) -> None:
     """Change one or both times of a queue. Without either, return to the retention of the workers."""
     done = optional_duration("done", done)
@@ -355,7 +377,7 @@ async def set_retention(jobs: Jobs, name: str, *, done: Duration | None, dead: D
     await jobs.queues.keep(name, done=done, dead=dead, by=by)
 
 
-async def _find_job(jobs: Jobs, job_id: str) -> JobRecord:
+async def find_job(jobs: Jobs, job_id: str) -> JobRecord:
     job = await jobs.get(job_id)
     if job is None:
         raise _no_job(job_id, "give its whole id, which `acemq jobs show` prints")

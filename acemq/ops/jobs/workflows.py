@@ -58,7 +58,6 @@ def summary_of(entries: Iterable[TimelineEntry]) -> str:
 
 
 def unfinished_children(entries: Iterable[TimelineEntry]) -> list[TimelineEntry]:
-    """The children that the timeline has not read are among them."""
     return [each for each in entries if each.kind == "child" and each.state not in _ENDS_OF_CHILDREN]
 
 

@@ -17,6 +17,7 @@ from acemq.errors import JobRefusedError
 from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.stores.rules import needs_inspection
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.deaths import error_line
 from acemq.ops.base.wording import counted, quoted
 from acemq.ops.facts import format_body, job_facts, state_of
@@ -74,7 +75,10 @@ async def _retry(jobs: Jobs, job_id: str, by: Actor, *, inspected: bool = False)
 
 
 async def _cancel(jobs: Jobs, job_id: str, by: Actor) -> tuple[bool, str]:
-    return _CANCELLED[await jobs.cancel(job_id, by=by)]
+    try:
+        return _CANCELLED[await jobs.cancel(job_id, by=by)]
+    except JobRefusedError as error:
+        return False, error.rule
 
 
 def _is_dead(job: JobRecord, *, in_doubt: bool = False) -> bool:
@@ -82,8 +86,8 @@ def _is_dead(job: JobRecord, *, in_doubt: bool = False) -> bool:
     return job.state is JobState.DEAD and doubt == in_doubt
 
 
-def _has_not_ended(job: JobRecord) -> bool:
-    return job.finished_at is None
+def _can_be_cancelled(job: JobRecord) -> bool:
+    return job.finished_at is None and job.task not in BUILT_IN_TASKS
 
 
 class JobAdmin(StoreAdmin):
@@ -94,7 +98,7 @@ class JobAdmin(StoreAdmin):
         "retry_inspected": AdminAct(
             "Retry after inspection", "retry_job", partial(_retry, inspected=True), partial(_is_dead, in_doubt=True)
         ),
-        "cancel": AdminAct("Cancel", "cancel_job", _cancel, _has_not_ended),
+        "cancel": AdminAct("Cancel", "cancel_job", _cancel, _can_be_cancelled),
     }
     list_display = ("task", "short_id", "arguments", "state", "queue", "enqueued", "ended", "error")
     list_filter = (BackendFilter, StateFilter, QueueFilter, TaskFilter)

@@ -22,6 +22,7 @@ from acemq.jobs.stores.rules import (
     check_cap,
     check_edit_of_dead,
     check_ended,
+    check_not_built_in,
     check_revision,
     describe_edit,
     describe_keep,
@@ -171,6 +172,7 @@ class Controls:
         row = data.active.rows.get(job_id)
         if row is None:
             return CancelResult.UNKNOWN if data.find(job_id) is None else CancelResult.TOO_LATE
+        check_not_built_in(row.id, row.task)
         if row.cancel_requested_by is None:
             row.cancel_requested_by = actor.by
             row.cancel_note = storable(note) or None

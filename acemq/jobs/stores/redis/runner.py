@@ -26,6 +26,7 @@ from acemq.jobs.stores.deaths import Death, Deaths
 from acemq.jobs.stores.order import unknown_dependency
 from acemq.jobs.stores.redis.encoding import for_lua, to_microseconds
 from acemq.jobs.stores.redis.notifications import RedisJobNotifications
+from acemq.jobs.stores.rules import built_in_refusal
 from acemq.jobs.values import DeadReason, FencedId
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore
 
@@ -66,6 +67,7 @@ def _stale(what: str, seen: int, found: int | None = None) -> StaleRevisionError
 
 
 _REFUSALS: dict[str, Callable[..., AcemqError]] = {
+    "built_in": built_in_refusal,
     "full": StoreFullError,
     "missing": _missing,
     "newer": _newer,

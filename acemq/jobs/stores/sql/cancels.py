@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 import sqlalchemy as sa
 
-from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.rules import check_not_built_in, storable
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.sql.audit import audit_row, write_audit
 from acemq.jobs.stores.sql.duplicates import put_off_ends
@@ -26,11 +26,12 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     j = tx.tables.jobs
     seen = None
     if tx.is_callers and tx.dialect != "sqlite":
-        seen = tx.first(sa.select(j.c.cancel_at, j.c.state, j.c.fence).where(j.c.id == job_id))
+        seen = tx.first(sa.select(j.c.task, j.c.cancel_at, j.c.state, j.c.fence).where(j.c.id == job_id))
     row = seen if seen is not None and seen["state"] > PENDING else None
     is_left = row is not None
     if (row := row or next(iter(lock_runs(tx, [job_id])), None)) is None:
         return CancelResult.TOO_LATE if find_jobs(tx, [job_id]) else CancelResult.UNKNOWN
+    check_not_built_in(job_id, row["task"])
     if row["cancel_at"] is None:
         write_audit(tx, actor, "cancel", job_id, affected=[job_id], detail=note)
     if is_left:

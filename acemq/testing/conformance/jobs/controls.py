@@ -5,8 +5,9 @@ from collections import Counter
 
 import pytest
 
-from acemq.errors import StaleRevisionError, UnknownQueueError
+from acemq.errors import JobRefusedError, StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
@@ -197,6 +198,15 @@ class ControlScenarios(JobStoreHooks):
         assert first.next is not None
         assert [*first.rows, *(await store.audit(first.next, 200)).rows] == list(rows)
         await bench.forward(MINUTE)
+
+    @job_scenario("J-267", "a job of acemq itself is not cancelled")
+    async def test_j267_built_in_jobs(self, bench: Bench) -> None:
+        for task in sorted(BUILT_IN_TASKS):
+            (job_id,) = await bench.add(task=task)
+            with pytest.raises(JobRefusedError, match="belongs to acemq itself"):
+                await bench.store.cancel(job_id, OPERATOR)
+            assert (await bench.get(job_id)).cancel_requested_by is None
+        assert not (await bench.store.audit(None, 9)).rows
 
     @job_scenario("J-239", "an action outside the store is audited")
     async def test_j239_record_act(self, bench: Bench) -> None:

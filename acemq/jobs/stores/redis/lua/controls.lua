@@ -104,6 +104,8 @@ do
     local job = Jobs:get(request.id)
     if not job or job.finished_at then
       return job and 'too_late' or 'unknown'
+    elseif BUILT_IN_TASKS[job.task] then
+      return refuse('built_in', { job_id = job.id, task = job.task })
     end
     return cancel(job, request)
   end

@@ -11,6 +11,7 @@ local PREFIX, CHANNEL, ABSENT_KEY = ARGV[1], ARGV[2], KEYS[2]
 local SECOND, MINUTE = 1e6, 60e6
 local ANY_QUEUE = ''
 local NONE = {}
+local BUILT_IN_TASKS = { ['acemq.wake'] = true, ['acemq.cancel'] = true } -- every worker runs them
 
 local call, pack, unpack_record = redis.call, cmsgpack.pack, cmsgpack.unpack
 local ipairs, pairs, type, setmetatable = ipairs, pairs, type, setmetatable

@@ -5,7 +5,6 @@ local show_job, show_step
 do
   local MAX_EXAMINED_PER_STEP = 1000
   local MAX_POINTS_PER_STEP = 2000
-  local BUILT_IN_TASKS = { ['acemq.wake'] = true, ['acemq.cancel'] = true } -- every worker runs them
 
   -- What is shown has fields that are not stored.
   local function copy(record)
