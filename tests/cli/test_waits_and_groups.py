@@ -93,6 +93,20 @@ async def test_held_groups_are_shown_with_the_end_of_their_hold_and_need_no_atte
     assert "holds 1 group, such as acme for " in found.holds[0]
 
 
+async def test_the_list_of_groups_names_the_command_that_ends_a_hold(jobs):
+    task = jobs.task("t", group_rate=Rate(10, per=3_600))(lambda: None)
+    _, held = await jobs.enqueue_many([task.options(group="acme", cost=10).call()] * 2)
+    await jobs.run("default", until_idle=True)
+    assert "held because its group has used up its rate" in await said("show", held.id)
+    assert "acemq jobs reset-group default GROUP" in await said("groups", "default")
+    assert "is no longer held" in await said("reset-group", "default", "acme", "--by", "amy")
+    assert [each.held_until for each in await jobs.queues.groups("default")] == [None]
+    assert [(each.by, each.action, each.detail) for each in (await jobs.audit.page()).rows] == [
+        ("amy", "reset_group", "acme")
+    ]
+    assert (await run("reset-group", "other", "acme")).code == 2
+
+
 @pytest.mark.full
 async def test_the_largest_groups_and_their_cap(jobs):
     task = jobs.task("t")(lambda: None)

@@ -1,4 +1,4 @@
-"""Commands for the queues of a job store: `queues`, `groups`, `pause`, `resume`, `cap`, `limit` and `keep`."""
+"""Commands for the queues of a job store, and for their groups."""
 
 from datetime import timedelta
 from typing import Annotated
@@ -82,6 +82,19 @@ def list_groups(
     else:
         output.line("No unfinished job of this queue has a group.")
     output.line("There is no group cap." if cap is None else f"Each group runs at most {counted(cap, 'job')} at once.")
+    if any(each.held_until for each in groups):
+        output.hint(f"To end a hold: acemq jobs reset-group {queue} GROUP")
+
+
+@command(commands, "reset-group", example="acemq jobs reset-group imports acme")
+def reset_group(
+    store: StoreAccess,
+    queue: QueueName,
+    group: Annotated[str, typer.Argument(metavar="GROUP", description="Name of a group, such as a tenant.")],
+    by: By = None,
+) -> None:
+    """End the hold of a group, and give it its whole rate again."""
+    store.acted(store.run(lambda jobs: ops.reset_group(jobs, queue, group, by=operator(by))))
 
 
 @command(commands, "pause", example="acemq jobs pause mail --note 'provider is down'")

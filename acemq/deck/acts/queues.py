@@ -90,6 +90,26 @@ async def _cap_groups(visit: Visit) -> Response:
     return visit.done(address("queues", "jobs", name), text)
 
 
+async def _reset_group_form(visit: Visit) -> ActForm:
+    queue = await ops.find_queue(visit.jobs, visit.fields.required("queue"))
+    group = visit.fields.required("group")
+    return ActForm(
+        heading=f"Reset the group {group} of {queue.name}",
+        lead="Its hold ends, and it has its whole rate again. The rate of its waiting jobs stays the same, "
+        "so a backlog beyond that rate holds the group again.",
+        button="Reset the group",
+        to=address("acts", "reset-group", queue=queue.name, group=group),
+        back=address("queues", "jobs", queue.name),
+    )
+
+
+async def _reset_group(visit: Visit) -> Response:
+    name = visit.fields.required("queue")
+    with blaming("group"):
+        text = await ops.reset_group(visit.jobs, name, visit.fields.required("group"), by=visit.actor)
+    return visit.done(address("queues", "jobs", name), text)
+
+
 async def _breaker_form(visit: Visit) -> ActForm:
     return ActForm(
         heading="Open a circuit breaker",
@@ -118,6 +138,7 @@ ACTS = {
     "resume-queue": SingleAct(_resume),
     "cap-queue": SingleAct(_cap, _cap_form),
     "cap-groups": SingleAct(_cap_groups, _group_cap_form),
+    "reset-group": SingleAct(_reset_group, _reset_group_form),
     "open-breaker": SingleAct(_open_breaker, _breaker_form),
     "close-breaker": SingleAct(_close_breaker),
 }

@@ -27,7 +27,8 @@ from acemq.jobs.values import (
     queue_rate_key,
     task_rate_key,
 )
-from acemq.jobs.values.costs import group_rate_key
+from acemq.jobs.values.costs import group_rate_key, throttle_key
+from acemq.jobs.values.records import HoldCause
 
 RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)
 MAX_RECOVERY_DELAY = timedelta(minutes=5)
@@ -233,7 +234,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
 
     breakers: Mapping[str, StoredBreaker]
     held_until: Mapping[str, datetime]
-    """The time until which each rate limit was last used up, by its key."""
+    """The time until which each rate limit was last used up, or a throttled failure has held a group, by its key."""
     paused: Container[str]
     live_workers: Sequence[WorkerRecord]
 
@@ -242,32 +243,43 @@ def runnable_from(
     held_until: Mapping[str, datetime], queue: str, task: str, group: str | None, due: datetime
 ) -> datetime:
     """Return the due time of a job, or the end of the last hold by a rate limit if that is later."""
-    keys = (queue_rate_key(queue), task_rate_key(task), group_rate_key(queue, group or ""))
-    return max(due, *(held_until.get(key, due) for key in keys))
+    return max(due, *(held_until.get(key, due) for key in _keys_of_holds(queue, task, group).values()))
 
 
-def view_of(
+def _keys_of_holds(queue: str, task: str, group: str | None) -> dict[HoldCause, str]:
+    """A throttled failure comes first, because it also holds its group under the key of the group's rate."""
+    return {
+        "throttled": throttle_key(queue, group or ""),
+        "group_rate": group_rate_key(queue, group or ""),
+        "task_rate": task_rate_key(task),
+        "queue_rate": queue_rate_key(queue),
+    }
+
+
+def with_view(
     job: JobRecord, stored: JobView | None, now: datetime, read_surroundings: Callable[[], Surroundings]
-) -> tuple[JobView, datetime | None]:
-    """Return why a pending job does not run yet, and until when. Of several reasons, the first counts.
+) -> JobRecord:
+    """Add why a pending job does not run yet, and until when. Of several reasons, the first counts.
 
     `stored`: the reason that the job's row has. The surroundings are read only for a job that is due.
     """
     if stored is JobView.LOCKED or stored is JobView.WAITING:
-        return stored, None
+        return replace(job, view=stored)
     if job.due_at > now:
-        return stored or JobView.DELAYED, job.due_at
+        return replace(job, view=stored or JobView.DELAYED, until=job.due_at)
     around = read_surroundings()
     if (breaker := around.breakers.get(job.task)) is not None and breaker.holds_jobs(now):
-        return JobView.HELD, breaker.until
+        return replace(job, view=JobView.HELD, until=breaker.until, held_by="breaker")
     if (until := runnable_from(around.held_until, job.queue, job.task, job.group, job.due_at)) > now:
-        return JobView.HELD, until
+        keys = _keys_of_holds(job.queue, job.task, job.group)
+        cause = next(cause for cause in keys if around.held_until.get(keys[cause]) == until)
+        return replace(job, view=JobView.HELD, until=until, held_by=cause)
     if job.queue in around.paused:
-        return JobView.PAUSED, None
+        return replace(job, view=JobView.PAUSED)
     is_served = any(
         job.queue in worker.queues
         and (job.task in worker.tasks or job.task in BUILT_IN_TASKS)
         and job.node in ("", worker.node)
         for worker in around.live_workers
     )
-    return JobView.READY if is_served else JobView.UNSERVED, None
+    return replace(job, view=JobView.READY if is_served else JobView.UNSERVED)

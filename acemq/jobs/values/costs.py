@@ -16,7 +16,9 @@ GROUP_RATE_HEADER = "acemq-group-rate"
 ENDED_HOLD_KEPT = timedelta(hours=1)
 """A store remembers the hold of a group so long after its end, because the lag of its jobs counts from there."""
 LONGEST_EXCESS = timedelta(days=1)
-"""No operator can end a hold. So one job takes at most so long of a rate, or one period if that is longer."""
+"""One job takes at most so long of a rate, or one period if that is longer."""
+LONGEST_LEAD = timedelta(days=1)
+"""A start or a lease that lies further ahead is from a clock that has been set back since, and does not count."""
 
 
 class GroupLimit(msgspec.Struct, frozen=True):
@@ -28,6 +30,11 @@ class GroupLimit(msgspec.Struct, frozen=True):
 
 def group_rate_key(queue: str, group: str) -> str:
     return f"group:{queue} {group}"
+
+
+def throttle_key(queue: str, group: str) -> str:
+    """Return the key of the group's hold after a throttled failure. It only tells readers the cause."""
+    return f"throttled:{queue} {group}"
 
 
 def rate_headers(cost: int, group_rate: Rate | None) -> dict[str, str]:

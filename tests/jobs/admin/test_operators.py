@@ -146,6 +146,7 @@ async def test_a_program_sets_up_the_queue_of_its_task_before_any_job_or_worker(
         "limit": lambda name: queues.limit(name, Rate(5, per=1)),
         "cap": lambda name: queues.cap(name, 2),
         "cap_groups": lambda name: queues.cap_groups(name, 1),
+        "reset_group": lambda name: queues.reset_group(name, "acme"),
         "pause": lambda name: queues.pause(name, by="amy"),
         "keep": lambda name: queues.keep(name, done=60, dead=None, by="amy"),
     }

@@ -168,6 +168,7 @@ async def test_a_change_that_would_wait_for_the_handlers_own_lock_on_sqlite_is_r
             partial(jobs.queues.resume, "default"),
             partial(jobs.queues.cap, "default", 3),
             partial(jobs.queues.cap_groups, "default", 3),
+            partial(jobs.queues.reset_group, "default", "acme"),
             partial(jobs.queues.limit, "default", None),
             partial(jobs.queues.keep, "default", done=None, dead=None),
             partial(jobs.breakers.open, "bill"),

@@ -9,7 +9,15 @@ from operator import itemgetter
 
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
 from acemq.jobs.values import JobFetchRequest, Rate, RateLimit, Start, queue_rate_key
-from acemq.jobs.values.costs import ENDED_HOLD_KEPT, cost_of, group_limit_of, group_rate_key, time_for_excess
+from acemq.jobs.values.costs import (
+    ENDED_HOLD_KEPT,
+    LONGEST_LEAD,
+    cost_of,
+    group_limit_of,
+    group_rate_key,
+    throttle_key,
+    time_for_excess,
+)
 
 
 class RecentStarts:
@@ -20,6 +28,7 @@ class RecentStarts:
         self._next_number = 0
         self._excess: tuple[int, datetime] | None = None
         """The rate that the last start has exceeded, and the end of that hold."""
+        self.latest_start: datetime | None = None
 
     def room(self, rate: Rate, now: datetime) -> int:
         """Return how much of the rate is left."""
@@ -40,6 +49,7 @@ class RecentStarts:
         excess = cost - self.room(rate, now)
         self._starts.append((self._next_number, now))
         self._next_number += cost
+        self.latest_start = max(now, self.latest_start or now)
         self._excess = (rate.starts, self._end_of_period(rate) + time_for_excess(rate, excess)) if excess > 0 else None
 
     def _end_of_excess(self, rate: Rate, now: datetime) -> datetime | None:
@@ -62,6 +72,8 @@ class StartTimes:
         self.held_until: dict[str, datetime] = {}
         """The end of each hold, by the key of its rate. A new rate ends a hold, except that of a group."""
         self._groups_kept_until: dict[str, datetime] = {}
+        self._throttle_keys: dict[str, str] = {}
+        """The further key in `held_until` of each group that a throttled failure has held."""
 
     def admit(self, queue: JobQueueRow, start: Start, now: datetime) -> bool:
         """Count a start for all its limits, or for none."""
@@ -99,8 +111,28 @@ class StartTimes:
 
     def hold_group(self, queue: str, group: str, delay: timedelta, now: datetime) -> None:
         key = group_rate_key(queue, group)
-        self.held_until[key] = max(now + delay, self.held_until.get(key, now))
+        self._throttle_keys[key] = throttle_key(queue, group)
+        for each in (key, self._throttle_keys[key]):
+            self.held_until[each] = max(now + delay, self.held_until.get(each, now))
         self._keep_group(key, now)
+
+    def reset(self, key: str, now: datetime) -> None:
+        """Forget the starts of a rate, and end its hold. The lag of its jobs counts from that end."""
+        self.windows.pop(key, None)
+        self._forget_throttle(key)
+        if key in self.held_until:
+            self.held_until[key] = min(self.held_until[key], now)
+
+    def reset_rates_ahead(self, now: datetime) -> int:
+        """Reset the rates that have counted a start before the clock was set back. Returns how many."""
+        keys = [key for key, window in self.windows.items() if (window.latest_start or now) > now + LONGEST_LEAD]
+        for key in keys:
+            self.reset(key, now)
+        return len(keys)
+
+    def _forget_throttle(self, key: str) -> None:
+        if key in self._throttle_keys:
+            del self.held_until[self._throttle_keys.pop(key)]
 
     def _keep_group(self, key: str, until: datetime) -> None:
         self._groups_kept_until[key] = max(until, self._groups_kept_until.get(key, until))
@@ -110,6 +142,7 @@ class StartTimes:
         idle = (key for key, until in self._groups_kept_until.items() if until <= now)
         keys = list(islice((key for key in idle if self.held_until.get(key, long_ago) <= long_ago), most))
         for key in keys:
+            self._forget_throttle(key)
             for entries in (self._groups_kept_until, self.windows, self.held_until):
                 entries.pop(key, None)
         return len(keys)

@@ -115,6 +115,9 @@ class Subqueue(JobHeap):
     def next_due(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime) -> datetime | None:
         return self.first().due_at
 
+    def forget_holds(self) -> None:
+        """Let the next fetch look at the groups that it has found held, as a hold has ended early."""
+
 
 class GroupedSubqueue(Subqueue):
     """A sub-queue of jobs that have a group. A second index has the due ones by group."""
@@ -175,8 +178,11 @@ class GroupedSubqueue(Subqueue):
             heapq.heappush(self._hold_ends, (until, each))
         return found
 
+    def forget_holds(self) -> None:
+        self._return_to_round(None)
+
     def _return_to_round(self, now: datetime | None) -> None:
-        """Return the groups whose hold has ended. `None`: all groups, for a worker whose task has no group rate."""
+        """Return the groups whose hold has ended. `None`: all groups, as for a task that has no group rate."""
         while self._hold_ends and (now is None or self._hold_ends[0][0] <= now):
             if (turn := heapq.heappop(self._hold_ends)[1]) in self._held:
                 self._held.remove(turn)

@@ -11,6 +11,8 @@ from acemq.jobs.stores.rules import (
 )
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.fetching import to_pending
+from acemq.jobs.stores.sql.group_rates import QueueGroup, reset_rate
+from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.inserting import ensure_subqueues
 from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
 from acemq.jobs.stores.sql.reading import records
@@ -75,6 +77,14 @@ def cap_groups(tx: JobTransaction, queue: str, most: int | None, actor: Actor) -
     _change_queue(tx, queue, {"group_cap": most})
     write_audit(tx, actor, "cap_groups", queue, detail="no cap" if most is None else str(most))
     return True
+
+
+def reset_group(tx: JobTransaction, queue: str, group: str, actor: Actor) -> bool:
+    lock_queue(tx, queue)
+    was_held = reset_rate(tx, QueueGroup(queue, turn_of(group)))
+    write_audit(tx, actor, "reset_group", queue, detail=group)
+    tx.wakes.add(queue)
+    return was_held
 
 
 def limit(tx: JobTransaction, queue: str, rate: Rate | None, actor: Actor) -> bool:

@@ -5,22 +5,26 @@ says in `held_until` how long the retention must keep it.
 
 The holds of a queue are further rows of `job_starts`, under one key. There, `number` is the turn of the group, and `at`
 the end of its hold. So a fetch reads them in the order of its walk, and reads nothing for a group that is not held.
+
+No row of `job_starts` lies further ahead than it is kept after its `at`, plus `LONGEST_LEAD`. One that does is from a
+clock that has been set back since.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
 from acemq._drivers.sql.install_lock import stable_hash
-from acemq.jobs.stores.sql.groups import holds_key, turn_of
+from acemq.jobs.stores.sql.groups import holds_key, throttles_key, turn_of
 from acemq.jobs.stores.sql.rows import Values, to_microseconds
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import Rate, RateLimit
-from acemq.jobs.values.costs import ENDED_HOLD_KEPT, time_for_excess
+from acemq.jobs.values.costs import ENDED_HOLD_KEPT, LONGEST_LEAD, time_for_excess
+from acemq.jobs.values.limits import MAX_RATE
 
 _PREFIX = "group:"
 AFTER_GROUP_KEYS = "group;"
@@ -38,9 +42,16 @@ def key_of(group: QueueGroup) -> str:
     return f"{_PREFIX}{stable_hash(group.queue):x}:{group.turn:x}"
 
 
+def is_ahead(tables: JobTables, now: int | None = None) -> sa.ColumnElement[bool]:
+    """Whether a row of `job_starts` is from a clock that has been set back. Without `now`, it is a parameter."""
+    s = tables.starts.c
+    lead = sa.literal_column(str(to_microseconds(LONGEST_LEAD)), sa.BigInteger)
+    return s.at - (s.expires_at - s.at) - lead > sa.bindparam("now", now, type_=sa.BigInteger)
+
+
 def end_of_excess(tx: JobTransaction, limit: RateLimit, started: int, excess: int) -> int:
     """Return the end of the hold of a rate that is used up. `started`: the number that the last start has reached."""
-    values = {"key": limit.key, "number": started - limit.rate.starts + 1}
+    values = {"key": limit.key, "number": started - limit.rate.starts + 1, "now": tx.now}
     at = tx.connection.scalar(_select_start_with(tx.tables), values) or tx.now
     return at + to_microseconds(limit.rate.per + time_for_excess(limit.rate, excess))
 
@@ -53,7 +64,7 @@ def read_rooms(tx: JobTransaction, wanted: Mapping[tuple[QueueGroup, Rate], int]
     rooms: dict[tuple[QueueGroup, Rate], int] = {}
     for rate, groups in by_rate.items():
         most = min(rate.starts, max(wanted[group, rate] for group in groups.values()))
-        values = {"starts": rate.starts, "wanted": most, "since": tx.now - to_microseconds(rate.per)}
+        values = {"starts": rate.starts, "wanted": most, "since": tx.now - to_microseconds(rate.per), "now": tx.now}
         rows = (row for keys in chunks(groups) for row in tx.all(_select_rooms(tx.tables), {**values, "keys": keys}))
         found = {row["rate_key"]: row["room"] for row in rows if row["room"] is not None}
         rooms |= {(group, rate): found.get(key, most) for key, group in groups.items()}
@@ -75,12 +86,17 @@ def read_holds(tx: JobTransaction, groups: Iterable[QueueGroup]) -> dict[QueueGr
 
 def write_holds(tx: JobTransaction, ends: Mapping[QueueGroup, int]) -> None:
     """Hold each group until its time, unless it is already held for longer."""
+    _prolong(tx, [_hold_row(tx, holds_key(group.queue), group.turn, until) for group, until in sorted(ends.items())])
+
+
+def _hold_row(tx: JobTransaction, key: str, turn: int, until: int) -> Values:
+    """The row outlasts the hold by its length, which `is_ahead` relies on."""
+    kept = to_microseconds(ENDED_HOLD_KEPT) + max(until - tx.now, 0)
+    return {"rate_key": key, "number": turn, "at": until, "expires_at": until + kept}
+
+
+def _prolong(tx: JobTransaction, rows: Sequence[Values]) -> None:
     s = tx.tables.starts
-    kept = to_microseconds(ENDED_HOLD_KEPT)
-    rows = [
-        {"rate_key": holds_key(group.queue), "number": group.turn, "at": until, "expires_at": until + kept}
-        for group, until in sorted(ends.items())
-    ]
 
     def later(new: Any) -> Values:
         return {name: sa.case((s.c[name] > new[name], s.c[name]), else_=new[name]) for name in ("at", "expires_at")}
@@ -90,7 +106,19 @@ def write_holds(tx: JobTransaction, ends: Mapping[QueueGroup, int]) -> None:
 
 
 def hold_group(tx: JobTransaction, queue: str, group: str, delay: int) -> None:
-    write_holds(tx, {QueueGroup(queue, turn_of(group)): tx.now + delay})
+    keys = holds_key(queue), throttles_key(queue)
+    _prolong(tx, [_hold_row(tx, key, turn_of(group), tx.now + delay) for key in keys])
+
+
+def reset_rate(tx: JobTransaction, group: QueueGroup) -> bool:
+    """Forget the starts of a group, and end its hold. Returns whether it was held."""
+    r = tx.tables.rates
+    s = tx.tables.starts
+    # No rate looks back past this gap in the numbers. The update also waits for starts that may yet hold the group.
+    tx.change(sa.update(r).where(r.c.rate_key == key_of(group)).values(started=r.c.started + MAX_RATE))
+    keys = holds_key(group.queue), throttles_key(group.queue)
+    holds = sa.update(s).where(s.c.rate_key.in_(keys), s.c.number == group.turn, s.c.at > tx.now)
+    return tx.change(holds.values(at=tx.now, expires_at=tx.now + to_microseconds(ENDED_HOLD_KEPT))) > 0
 
 
 class GroupStarts:
@@ -166,7 +194,7 @@ def _select_start_with(tables: JobTables) -> sa.Executable:
     """The time of the start whose cost includes a number."""
     s = tables.starts.c
     found = sa.select(s.at).where(s.rate_key == sa.bindparam("key"), s.number <= sa.bindparam("number"))
-    return found.order_by(s.number.desc()).limit(1)
+    return found.where(~is_ahead(tables)).order_by(s.number.desc()).limit(1)
 
 
 @lru_cache(maxsize=8)
@@ -176,7 +204,7 @@ def _select_rooms(tables: JobTables) -> sa.Executable:
     before = r.started - sa.bindparam("starts", type_=sa.Integer)
     first_recent = (
         sa.select(s.number)
-        .where(s.rate_key == r.rate_key, s.at > sa.bindparam("since"))
+        .where(s.rate_key == r.rate_key, s.at > sa.bindparam("since"), ~is_ahead(tables))
         .where(s.number > before, s.number <= before + sa.bindparam("wanted", type_=sa.Integer))
         .order_by(s.number)
         .limit(1)

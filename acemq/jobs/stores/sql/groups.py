@@ -36,6 +36,11 @@ def holds_key(queue: str) -> str:
     return f"holds:{queue}"
 
 
+def throttles_key(queue: str) -> str:
+    """Return the key of a second row for each hold after a throttled failure. It only tells readers the cause."""
+    return f"throttled:{queue}"
+
+
 def select_hold(tables: JobTables, queue: str, turn: Any) -> sa.ScalarSelect[int]:
     """Select the end of the last hold of a group."""
     s = tables.starts.c

@@ -17,13 +17,13 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.core.clock import Clock
-from acemq.jobs.stores.sql.group_rates import AFTER_GROUP_KEYS, GroupStarts, QueueGroup, end_of_excess
-from acemq.jobs.stores.sql.groups import holds_key, turn_of
+from acemq.jobs.stores.sql.group_rates import AFTER_GROUP_KEYS, GroupStarts, QueueGroup, end_of_excess, is_ahead
+from acemq.jobs.stores.sql.groups import holds_key, throttles_key, turn_of
 from acemq.jobs.stores.sql.rows import Row, to_microseconds, to_time
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key
-from acemq.jobs.values.costs import group_rate_key
+from acemq.jobs.values.costs import group_rate_key, throttle_key
 
 HOLD_REMEMBERED_SECONDS = 1.0
 """A busy worker notices so much later that an operator has raised a limit."""
@@ -58,7 +58,7 @@ def allowance(tx: JobTransaction, limit: RateLimit, wanted: int) -> Allowance:
     """Return how many of the wanted starts the limit allows. Locks and reserves nothing."""
     wanted = min(wanted, limit.rate.starts)
     per = to_microseconds(limit.rate.per)
-    values = {"key": limit.key, "starts": limit.rate.starts, "wanted": wanted, "since": tx.now - per}
+    values = {"key": limit.key, "starts": limit.rate.starts, "wanted": wanted, "since": tx.now - per, "now": tx.now}
     rows = tx.all(_select_first_recent(tx.tables), values)
     return Allowance(rows[0]["place"] - 1, rows[0]["at"] + per) if rows else Allowance(wanted)
 
@@ -71,7 +71,7 @@ def _select_first_recent(tables: JobTables) -> sa.Executable:
     before = started - sa.bindparam("starts", type_=sa.Integer)
     return (
         sa.select((s.number - before).label("place"), s.at)
-        .where(s.rate_key == sa.bindparam("key"), s.at > sa.bindparam("since"))
+        .where(s.rate_key == sa.bindparam("key"), s.at > sa.bindparam("since"), ~is_ahead(tables))
         .where(s.number > before, s.number <= before + sa.bindparam("wanted", type_=sa.Integer))
         .order_by(s.number)
         .limit(1)
@@ -179,6 +179,7 @@ def rate_holds(tx: JobTransaction, groups: Collection[tuple[str, str]] = ()) -> 
     r = tx.tables.rates.c
     s = tx.tables.starts.c
     keys = {(holds_key(queue), turn_of(group)): group_rate_key(queue, group) for queue, group in groups}
+    keys |= {(throttles_key(queue), turn_of(group)): throttle_key(queue, group) for queue, group in groups}
     found: list[Any] = [
         sa.select(r.rate_key, r.held_until, sa.null().label("turn")).where(r.rate_key > AFTER_GROUP_KEYS)
     ]

@@ -7,7 +7,6 @@ from functools import cache, lru_cache
 from typing import Any
 
 import sqlalchemy as sa
-from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT
 from acemq.jobs.stores.saga_reasons import as_read

@@ -12,10 +12,12 @@ from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.controls import lock_queue
 from acemq.jobs.stores.sql.dead import delete_ended
 from acemq.jobs.stores.sql.ending import MINUTE
-from acemq.jobs.stores.sql.group_rates import purge_idle_groups
+from acemq.jobs.stores.sql.group_rates import AFTER_GROUP_KEYS, is_ahead, purge_idle_groups
+from acemq.jobs.stores.sql.groups import holds_key
 from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Actor, Purged, Retention
+from acemq.jobs.values.costs import ENDED_HOLD_KEPT, LONGEST_LEAD
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
 MAX_DETAILS_PER_TRANSACTION = 5_000
@@ -36,7 +38,7 @@ def take_lease(tx: JobTransaction, worker: str, lease: timedelta) -> timedelta:
     own = {"name": "retention", "worker": worker, "lease_until": tx.now + to_microseconds(lease)}
     tx.upsert(m, own, {"name": own["name"]})  # creates the row, or only locks it
     row = tx.lock(sa.select(m).where(m.c.name == own["name"]))[0]
-    if row["worker"] != worker and row["lease_until"] > tx.now:
+    if row["worker"] != worker and 0 < row["lease_until"] - tx.now <= to_microseconds(LONGEST_LEAD):
         return timedelta(microseconds=row["lease_until"] - tx.now)
     tx.upsert(m, own)
     return timedelta()
@@ -68,9 +70,26 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
         + _delete(tx, tables.claims, is_orphan, most),
         other=sum(_purge(tx, table, at, kept, most) for table, at, kept in old)
         + purge_idle_groups(tx, most)
+        + _purge_rates_ahead(tx, most)
         + _delete(tx, tables.ticks, is_gone_node, most)
         + _purge(tx, tables.series, tables.series.c.minute, retention.series, most, unit=MINUTE),
     )
+
+
+def _purge_rates_ahead(tx: JobTransaction, most: int) -> int:
+    """Delete the starts and holds from a clock that has been set back since."""
+    s = tx.tables.starts.c
+    r = tx.tables.rates
+    latest = tx.now + to_microseconds(LONGEST_LEAD)
+    # The holds of release 0.9 do not tell their length.
+    is_old_hold = s.rate_key.startswith(holds_key("")) & (s.expires_at - s.at == to_microseconds(ENDED_HOLD_KEPT))
+    ahead = (s.expires_at > latest) & is_ahead(tx.tables, tx.now) & ~is_old_hold
+    deleted = _delete(tx, tx.tables.starts, ahead, most)
+    # Readers would go on showing the rate of a task or a queue as used up.
+    has_cause = sa.exists().where(s.rate_key == r.c.rate_key, s.expires_at >= r.c.held_until)
+    shown = sa.select(r.c.rate_key).where(r.c.rate_key > AFTER_GROUP_KEYS, r.c.held_until > latest, ~has_cause)
+    tx.update_each(r, [{"rate_key": row["rate_key"], "held_until": tx.now} for row in tx.lock(shown, skip=True)])
+    return deleted
 
 
 def _purge_ended(tx: JobTransaction, at: Any, own_time: Any, kept: timedelta | None, most: int) -> tuple[int, bool]:

@@ -6,6 +6,9 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+import pytest
+
+from acemq.errors import UnknownQueueError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.values import GROUP_HEADER, FetchedJob, JobView, Rate, RateLimit, Retention, Start, task_rate_key
 from acemq.jobs.values.costs import cost_of, group_limit_of, rate_headers
@@ -211,3 +214,49 @@ class GroupRateScenarios(JobStoreHooks):
             served += await _run(bench, OF_TASKS, queues="r")
             await bench.forward(MINUTE)
         assert served == dict.fromkeys("abcd", 1_000)
+
+    @job_scenario("J-288", "a reset ends the hold of one group, forgets its starts, and is audited")
+    async def test_j288_reset(self, bench: Bench) -> None:
+        await _add(bench, "a", 5_000, 400, 600, 1)
+        await _add(bench, "b", 1_000, 1)
+        await _add(bench, "a", 1_000, 1, queue="r")
+        assert await _run(bench, queues="qr") == {"a": 6_000, "b": 1_000}
+        await bench.store.hold_group("q", "a", HOUR)
+        await bench.forward(10 * SECOND)
+        reset = (await bench.open()).reset_group
+        assert [await reset("q", group, OPERATOR) for group in ("a", "a", "unknown")] == [True, False, False]
+        assert await _holds(bench) == {"a": None, "b": START + MINUTE}
+        assert await _run(bench, queues="qr") == {"a": 1_000}
+        assert await _holds(bench) == {"a": START + 70 * SECOND, "b": START + MINUTE}
+        audit = (await bench.store.audit(None, 10, target="q")).rows
+        assert [(each.action, each.by, each.detail) for each in audit] == [
+            ("reset_group", OPERATOR.by, group) for group in ("unknown", "a", "a")
+        ]
+        with pytest.raises(UnknownQueueError):
+            await reset("other", "a", OPERATOR)
+
+    @job_scenario("J-289", "a held job has the cause of the hold that ends last")
+    async def test_j289_cause(self, bench: Bench) -> None:
+        async def hold_of(job_id: str) -> tuple[str | None, datetime | None]:
+            record = await bench.get(job_id)
+            return record.held_by, record.until
+
+        *_, job = await _add(bench, "a", 1_000, 1)
+        await bench.store.limit("q", Rate(1, per=10 * SECOND), OPERATOR)
+        of_task = {"rates": {"t": RateLimit(OF_TASK.key, Rate(1_000, per=20 * SECOND))}}
+        assert await _run(bench, OF_GROUPS | of_task) == {"a": 1_000}
+        await bench.store.hold_group("q", "a", 30 * SECOND)
+        assert await hold_of(job) == ("group_rate", START + MINUTE)
+        await bench.store.hold_group("q", "a", HOUR)
+        assert await hold_of(job) == ("throttled", START + HOUR)
+        await bench.store.force_breaker("t", True, OPERATOR)
+        assert await hold_of(job) == ("breaker", None)
+        await bench.store.force_breaker("t", False, OPERATOR)
+        await bench.store.reset_group("q", "a", OPERATOR)
+        assert await hold_of(job) == ("task_rate", START + 20 * SECOND)
+        await bench.store.hold_group("q", "a", 30 * SECOND)
+        assert await hold_of(job) == ("throttled", START + 30 * SECOND)
+        await bench.store.limit("q", Rate(1, per=MINUTE), OPERATOR)
+        assert await hold_of(job) == ("queue_rate", START + MINUTE)
+        await bench.forward(MINUTE)
+        assert await hold_of(job) == (None, None)

@@ -3,8 +3,6 @@
 local limits_of, admit, have_room, cost_of, use_room
 
 do
-  local ENDED_HOLD_KEPT = 60 * MINUTE -- as in `acemq.jobs.values.costs`
-
   -- Return the limits of a queue and a task. Only that of the task counts costs.
   function limits_of(queue, of_task)
     local found = {}
@@ -13,18 +11,9 @@ do
     return found
   end
 
-  -- Hold a group at least until `held_until`, and keep its record at least until `kept_until`.
-  local function keep_group(queue, turn, held_until, kept_until)
-    local id = queue .. ' ' .. turn
-    local record = GroupRates:edit(id)
-    record.held_until = max(record.held_until, held_until)
-    record.kept_until = max(record.kept_until, kept_until, record.held_until + ENDED_HOLD_KEPT)
-    local entry = record.held_until > 0 and stamp[record.held_until] .. turn or nil
-    GroupRates:put_dated(id, record, record.kept_until, { ['holds:' .. queue] = entry })
-  end
-
   function steps.hold_group(request)
-    keep_group(request.queue, turn_of[request.group], now + request.delay, now)
+    local record = keep_group(request.queue, turn_of[request.group], now + request.delay, now)
+    record.throttled_until = max(now + request.delay, record.throttled_until or 0)
   end
 
   -- Count a start for all its limits, or for none.

@@ -1,10 +1,10 @@
 -- Rate limits. A window has the starts of one limit within its last period.
 
-local windows, group_windows, hold_of, count_held_groups, runnable_from
+local windows, group_windows, keep_group, reset_group, hold_of, count_held_groups, runnable_from
 
 do
   local MAX_OLD_STARTS_PER_STEP = 1000
-  local LONGEST_EXCESS = 24 * 60 * MINUTE -- as in `acemq.jobs.values.costs`
+  local LONGEST_EXCESS, ENDED_HOLD_KEPT = 24 * 60 * MINUTE, 60 * MINUTE -- as in `acemq.jobs.values.costs`
 
   local Window = {}
   Window.__index = Window
@@ -81,11 +81,38 @@ do
     end
     self.starts:add(stamp[now] .. stamp[record.serial + 1])
     record.serial, record.per, record.excess, self.added = record.serial + cost, rate.per, nil, self.added + cost
+    record.latest_start = max(now, record.latest_start or now)
     if excess > 0 then
       local longer = math.floor(min(rate.per * excess / rate.starts, max(LONGEST_EXCESS, rate.per)) + 0.5)
       record.excess = { starts = rate.starts, ends = self:next_start(rate) + longer }
     end
     record.held_until = self:next_start(rate) or record.held_until
+  end
+
+  -- Forget the starts, and end the hold. The lag of its jobs counts from that end.
+  function Window:reset()
+    local record = self.records:edit(self.id)
+    self.starts:delete()
+    record.excess, record.latest_start, record.throttled_until = nil, nil, nil
+    record.held_until = record.held_until and min(record.held_until, now)
+  end
+
+  -- Hold a group at least until `held_until`, and keep its record at least until `kept_until`.
+  function keep_group(queue, turn, held_until, kept_until)
+    local id = queue .. ' ' .. turn
+    local record = GroupRates:edit(id)
+    record.held_until = max(record.held_until, held_until)
+    record.kept_until = max(record.kept_until, kept_until, record.held_until + ENDED_HOLD_KEPT)
+    local entry = record.held_until > 0 and stamp[record.held_until] .. turn or nil
+    return GroupRates:put_dated(id, record, record.kept_until, { ['holds:' .. queue] = entry })
+  end
+
+  function reset_group(queue, turn)
+    local id = queue .. ' ' .. turn
+    group_windows[id]:reset()
+    GroupRates:edit(id).kept_until = now
+    keep_group(queue, turn, 0, now)
+    woken[queue] = true
   end
 
   -- Return the end of the hold of a group, if it is held.
@@ -98,10 +125,15 @@ do
     return index['holds:' .. queue]:count({ first = stamp[now + 1] })
   end
 
-  -- Return a due time, or the end of the last hold by a rate limit if that is later.
+  -- Return a due time, or the end of the last hold by a rate limit if that is later, with the cause of that hold.
   function runnable_from(queue, task, group, due_at)
     local of_queue, of_task = Rates:get('queue:' .. queue) or NONE, Rates:get('task:' .. task) or NONE
     local of_group = group and GroupRates:get(queue .. ' ' .. turn_of[group]) or NONE
-    return max(due_at, of_queue.held_until or 0, of_task.held_until or 0, of_group.held_until or 0)
+    local time = max(due_at, of_queue.held_until or 0, of_task.held_until or 0, of_group.held_until or 0)
+    local cause = time == of_group.throttled_until and 'throttled'
+      or time == of_group.held_until and 'group_rate'
+      or time == of_task.held_until and 'task_rate'
+      or time == of_queue.held_until and 'queue_rate'
+    return time, cause
   end
 end
