@@ -62,9 +62,9 @@ class FormFields:
         return FormFields([*others, *(("id", packed(each)) for each in ticked.elements())])
 
     def where(self) -> tuple[str, ...]:
-        """Return the filters in the fields `where`."""
+        """Return the filters in the fields `where`, without the first capital that a phone adds."""
         typed = (value.strip() for name, value in self.pairs if name == "where")
-        return tuple(dict.fromkeys(filter(None, typed)))
+        return tuple(dict.fromkeys(each[0].lower() + each[1:] for each in typed if each))
 
     def number(self, name: str, least: int = 0, most: int = 1_000_000) -> int | None:
         if (text := self.text(name)) is None:

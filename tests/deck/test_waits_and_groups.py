@@ -1,7 +1,11 @@
 """Suspended jobs and groups in the Deck."""
 
+import re
+
+import pytest
 from pydantic import BaseModel
 
+from acemq import FatalError, ThrottledError
 from acemq.deck import Deck
 from acemq.jobs import JobContext, Jobs, Rate
 from tests.deck.shop import Visitor, by_header
@@ -96,3 +100,58 @@ async def test_an_operator_enqueues_into_a_group(jobs):
     assert (await amy.post("acts/enqueue", task="t", group="x" * 129)).status == 400
     await amy.post("acts/enqueue", task="t", group="acme")
     assert [each.name for each in await jobs.queues.groups("default")] == ["acme"]
+
+
+async def test_a_task_with_a_group_rate_asks_for_the_group_in_its_field(jobs):
+    jobs.task("t", group_rate=Rate(10, per=1))(lambda: None)
+    page = await Visitor(Deck(jobs=jobs, authorize=by_header)).post("acts/enqueue", task="t")
+    assert (page.status, "Fill in the group" in page.text, "options(" in page.text) == (400, True, False)
+    assert re.search(r'<input[^>]* name="group"[^>]*aria-invalid', page.html)
+
+
+async def test_an_operator_goes_from_a_held_group_to_its_jobs_and_resets_it(jobs):
+    task, amy = jobs.task("t", group_rate=Rate(10, per=3_600))(lambda: None), visitor(jobs)
+    _, held = await jobs.enqueue_many([task.options(group=MARKUP, cost=10).call()] * 2)
+    await task.options(group="other", delay=3_600).enqueue()
+    await jobs.run("default", until_idle=True)
+    queue = await amy.open("queues/jobs/default")
+    listed = await amy.press(queue, MARKUP)
+    assert ("1 active" in listed.text, MARKUP in listed.text, "<i>" in listed.html) == (True, True, False)
+
+    page = await amy.open(f"jobs/{held.id}")
+    assert "It is held, because its group has used up its rate." in page.text
+    assert "Reset the group" in (await amy.press(page, "Reset its group")).text
+    done = await amy.press(await amy.press(queue, "Reset"), "Reset the group")
+    assert ("is no longer held" in done.text, "Held until" in done.text, "<i>" in done.html) == (True, False, False)
+
+
+async def test_run_now_says_that_a_throttled_job_is_still_held(jobs):
+    @jobs.task("t", group_rate=Rate(10, per=1))
+    async def refused():
+        raise ThrottledError(retry_after="600")
+
+    handle, amy = await refused.options(group="acme").enqueue(), visitor(jobs)
+    await jobs.run("default", until_idle=True)
+    page = await amy.press(await amy.open(f"jobs/{handle.id}"), "Run now")
+    assert "It is still held, because another service has throttled a job of its group." in page.text
+    assert "due now" not in page.text
+
+
+@pytest.mark.parametrize("field", ["group", "lock"])
+async def test_the_filter_and_the_other_lists_keep_a_group_and_a_lock(jobs, field):
+    task, amy = jobs.task("t")(lambda: None), visitor(jobs)
+    await jobs.enqueue_many(task.options(**{field: name}).call() for name in ("acme", "other"))
+    page = await amy.open(f"jobs?{field}=acme")
+    assert "1 active" in page.text
+    assert re.search(rf'<input[^>]* name="{field}"[^>]* value="acme"', page.html)
+    assert f"place=dead&amp;{field}=acme" in page.html
+
+
+async def test_a_filter_may_begin_with_the_capital_that_a_phone_adds(jobs):
+    @jobs.task("t")
+    async def fail(status: int):
+        raise FatalError(f"HTTP {status}")
+
+    await jobs.enqueue_many(map(fail.call, (503, 404)))
+    await jobs.run("default", until_idle=True)
+    assert "1 dead" in (await visitor(jobs).open("jobs?where=Error~HTTP+503")).text
