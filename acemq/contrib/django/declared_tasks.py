@@ -185,6 +185,9 @@ class DeclaredTasks:
         declared.check_arguments(args, kwargs)
         options = dict(call_options_of(task))
         defaults = declared.job_task.defaults
+        if defaults.group_rate is not None and options.get("group") is None:
+            rule = "has a group_rate, so its calls need a group: with_options(task, group=…)"
+            raise JobRefusedError("task", declared.job_task.name, rule)
         if (task.queue_name, task.priority) != (defaults.queue, defaults.priority):
             options.update(queue=task.queue_name, priority=int(task.priority))
         if (run_at := task.run_after) is not None:

@@ -230,7 +230,7 @@ class ConfiguredTask[**P, R]:
 
         The groups of a queue take turns, so the backlog of one `group`, such as a tenant, does not hold up the others.
         `group_rate` replaces that of the task, as for a larger plan. `cost` is how much each start of the job counts
-        toward the task's `rate` and `group_rate`, such as its tokens. Default: 1.
+        toward the task's `rate` and `group_rate`, such as its tokens. 0 counts as 1, which is the default.
 
         No run of a job begins after `expires_at`, or later than `expires_in` after the enqueue: it is dead as
         `expired`. `timeout` replaces that of the task. The handler reads `headers` as `job.headers`.
@@ -276,7 +276,7 @@ class ConfiguredTask[**P, R]:
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
             group=old.group if group is None else str.__str__(check_text("group", group, GROUP_LIMIT)),
             group_rate=group_rate or old.group_rate,
-            cost=old.cost if cost is None else int(check_count("cost", cost, most=MAX_RATE)),
+            cost=old.cost if cost is None else int(check_count("cost", cost, least=0, most=MAX_RATE)) or 1,
             after=old.after if after is None else _check_after(after),
             after_end=old.after_end if after_end is None else after_end,
             expires_in=expires_in,

@@ -169,10 +169,33 @@ async def test_without_a_group_rate_a_throttled_failure_holds_nothing(sim):
     assert sim.link.calls["hold_group"] == 0
 
 
+async def test_after_a_reset_a_customer_starts_at_once_under_the_larger_plan(sim):
+    starts, month = Starts(sim), timedelta(days=30)
+
+    @sim.jobs.task("report", group_rate=Rate(1, per=month))
+    async def report(job: JobContext):
+        starts.note(job)
+
+    await sim.jobs.enqueue_many(report.options(group=each).call() for each in ("pays", "stays") * 2)
+    await sim.jobs.work("default", poll=HOUR)
+    await sim.advance(10)
+    assert await sim.jobs.queues.reset_group("default", "pays", by="shop")
+    await sim.advance(10)
+    assert starts == {"pays": [0, 10], "stays": [0]}
+    with pytest.raises(JobRefusedError, match="group"):
+        await sim.jobs.queues.reset_group("default", "")
+
+
+async def test_an_estimate_of_no_cost_counts_as_one(sim):
+    task = sim.jobs.task("ask", group_rate=THOUSAND)(nothing).options(group="a", cost=5)
+    handle = await task.options(cost=0).enqueue()
+    assert COST_HEADER not in (await handle.get()).headers
+
+
 async def test_bad_rates_and_costs_are_refused_and_nothing_is_stored(sim):
     limited = sim.jobs.task("limited", group_rate=THOUSAND)(nothing)
     plain = sim.jobs.task("plain")(nothing)
-    for cost in (0, -1, 1.5, True, "10", 2_000_000_001):
+    for cost in (-1, 1.5, True, "10", 2_000_000_001):
         with pytest.raises(ConfigurationError, match="cost="):
             limited.options(group="a", cost=cost)
     with pytest.raises(ConfigurationError, match="group_rate=100 must be a Rate"):

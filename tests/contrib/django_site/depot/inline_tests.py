@@ -16,6 +16,7 @@ from django.utils.timezone import now as now_of_a_field
 from acemq import RetryPolicy, SoftTimeoutError
 from acemq.contrib.django import (
     asignal_job,
+    call_jobs,
     cancel,
     enqueue,
     enqueue_many,
@@ -26,7 +27,7 @@ from acemq.contrib.django import (
 )
 from acemq.contrib.django.tasks_api import TaskResult
 from acemq.contrib.django.testing import TaskHarness
-from acemq.errors import ConfigurationError, StoreError
+from acemq.errors import ConfigurationError, JobRefusedError, StoreError
 from acemq.jobs import Jobs, Rate, current_job
 from acemq.testing import JobsHarness
 from depot.models import Parcel, labels
@@ -319,6 +320,13 @@ class Eager(AtCommit, TestCase):
             results = [of_tenant.enqueue(text) for text in "xy"]
             harness.run()
             assert [translate.get_result(each.id).status for each in results] == ["SUCCESSFUL", "READY"]
+            assert call_jobs(lambda jobs: jobs.queues.reset_group("default", "a"))
+            harness.run()
+            assert translate.get_result(results[1].id).status == "SUCCESSFUL"
+
+    def test_a_call_without_a_group_is_told_the_call_of_django(self):
+        with self.assertRaisesMessage(JobRefusedError, "with_options(task, group=…)"):
+            translate.enqueue("x")
 
     def test_a_signal_continues_its_task(self):
         result = release.enqueue("p-1")
