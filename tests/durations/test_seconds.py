@@ -59,7 +59,7 @@ VALUES = {
     "stream": lambda d: Topology().stream("s", max_age=d),
     "back": From.back,
     "JobSnooze": JobSnooze,
-    "throttled": Failure.throttled,
+    "throttled": lambda d: Failure("throttled", d),
     "Rate": lambda d: Rate(5, per=d),
     "Breaker": lambda d: Breaker(within=d, open_for=d),
     "Retention": lambda d: Retention(done=d, dead=d, audit=d, series=d, occurrences=d, every=d),

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import ConfigurationError, FatalError, JobFailedError, LoopError, MemoryJobStore
-from acemq.jobs import BlockingJobs, Jobs
+from acemq.jobs import BlockingJobs, Jobs, Rate
 
 
 def test_results_and_failures_reach_a_program_without_an_event_loop():
@@ -25,6 +25,18 @@ def test_results_and_failures_reach_a_program_without_an_event_loop():
         assert plain.result(half.handle(even.id)) == 4
         with pytest.raises(JobFailedError, match="FatalError: odd"):
             plain.result(odd)
+
+
+def test_a_program_without_an_event_loop_resets_a_group():
+    jobs = Jobs(MemoryJobStore())
+    task = jobs.task("report", group_rate=Rate(1, per=3_600))(lambda: None).options(group="acme")
+
+    with BlockingJobs(jobs) as plain:
+        first, held = plain.enqueue_many([task.call()] * 2)
+        plain.run(lambda jobs: jobs.work("default"))
+        plain.wait(first)
+        assert plain.run(lambda jobs: jobs.queues.reset_group("default", "acme"))
+        assert plain.wait(held).state == "succeeded"
 
 
 def test_an_id_for_a_handle_and_a_call_for_a_task_are_refused_with_advice():
