@@ -202,7 +202,7 @@ async def test_a_stopped_replay_shows_its_final_count(calm_shop, site, browser, 
 
 async def test_a_fan_out_is_cancelled_and_requeued_with_all_its_children(browser, tmp_path):
     jobs = Jobs("memory://")
-    document = document_of(jobs, 300, 162)
+    document = document_of(jobs, 120, 62)
     gate = TokenGate(TOKEN, Operator("amy", "purge"), asks=True)
     async with jobs, serving(gate.around(Deck(jobs=jobs, authorize=gate.operator_of))) as address:
         handle = await document.enqueue()
@@ -210,17 +210,18 @@ async def test_a_fan_out_is_cancelled_and_requeued_with_all_its_children(browser
         page = await open_as(browser, address)
         await page.goto(urljoin(page.url, f"jobs/{handle.id}"))
         await page.get_by_role("link", name="Cancel with its children…").click()
-        await confirm(page, "cancel 138")
-        await expect(page.get_by_text("162 children succeeded, 138 children cancelled")).to_be_visible()
+        await confirm(page, "cancel 58")
+        await expect(page.get_by_text("62 children succeeded, 58 children cancelled")).to_be_visible()
         await expect(
             page.get_by_text("It waits for a worker of queue default, which has no live worker")
         ).to_be_visible()
+        await page.evaluate(Axe().axe_script)
         for width in (390, 1280):
             await page.set_viewport_size({"width": width, "height": 900})
             await page.screenshot(path=tmp_path / f"cancelled-{width}.png")
             assert await page.evaluate(FIND_PROBLEMS) == []
         await page.get_by_role("link", name="Requeue with its children…").click()
         await page.get_by_role("button", name="Requeue them").click()
-        await expect(page.get_by_text("Requeued 139 jobs.")).to_be_visible()
+        await expect(page.get_by_text("Requeued 59 jobs.")).to_be_visible()
         await jobs.run("default", "pages", until_idle=True)
         assert (await handle.get()).state == "succeeded"

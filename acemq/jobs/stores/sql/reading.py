@@ -118,6 +118,12 @@ def statuses(tx: JobTransaction, ids: Sequence[str]) -> dict[str, JobStatus]:
     return {row["id"]: _to_status(row) for row in rows}
 
 
+def statuses_of_each(tx: JobTransaction, batches: Sequence[tuple[str, ...]]) -> list[dict[str, JobStatus]]:
+    """The watches of one workflow all ask for the same batches."""
+    found = {ids: statuses(tx, ids) for ids in set(batches)}
+    return [dict(found[ids]) for ids in batches]
+
+
 def _to_status(row: Row) -> JobStatus:
     state = _ALL_STATES.get(row["state"], JobState.PENDING)
     values: Values = {**row, "state": state, "reason": row["reason"] and DeadReason(row["reason"])}

@@ -78,6 +78,7 @@ from acemq.jobs.stores.sql.single_insert import insert_for_caller
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.waits import count_dependencies_of_each
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
     Actor,
@@ -97,6 +98,7 @@ from acemq.jobs.values import (
     JobOutcome,
     JobRecord,
     JobState,
+    JobStatus,
     JobStoreCapabilities,
     NewJob,
     Purged,
@@ -196,11 +198,13 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         self._read_attempts = self._shared_read(reading.attempts_of_each)
         self._read_jobs = self._shared_read(reading.get_each)
         self._read_states = self._shared_read(reading.state_of_each)
+        self._read_statuses = self._shared_read(reading.statuses_of_each)
+        self._count_dependencies = self._shared_read(count_dependencies_of_each)
         self._read_results = self._shared_read(result_of_each)
         self._notifications = self._runner.notifications
         self._insert_for_caller = partial(insert_for_caller, channel=self._notifications.channel)
 
-    def _shared_read[R](self, read: Callable[[JobTransaction, Sequence[str]], list[R]]) -> SharedCalls[str, R]:
+    def _shared_read[K, R](self, read: Callable[[JobTransaction, Sequence[K]], list[R]]) -> SharedCalls[K, R]:
         """Callers that wait for many jobs must not take a connection for each, as the worker needs them too."""
         return SharedCalls(lambda ids: self._runner.read(lambda tx: read(tx, ids)), reading.MAX_SHARED_READS)
 
@@ -382,6 +386,12 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
     async def state_of_job(self, job_id: str) -> JobState | None:
         return (await self._read_states([job_id]))[0]
+
+    async def statuses(self, ids: Sequence[str]) -> dict[str, JobStatus]:
+        return (await self._read_statuses([tuple(ids)]))[0]
+
+    async def count_dependencies(self, job_id: str) -> tuple[int, int]:
+        return (await self._count_dependencies([job_id]))[0]
 
     async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
         return {job_id: kept for job_id, kept in zip(ids, await self._read_results(ids), strict=True) if kept}

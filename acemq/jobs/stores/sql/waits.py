@@ -1,5 +1,6 @@
 """Writes what a new or requeued job waits for."""
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 
 import sqlalchemy as sa
@@ -86,10 +87,15 @@ def read_dependencies(tx: JobTransaction, rows: Sequence[Row]) -> dict[str, dict
 
 
 def count_dependencies(tx: JobTransaction, job_id: str) -> tuple[int, int]:
+    return count_dependencies_of_each(tx, [job_id])[0]
+
+
+def count_dependencies_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[tuple[int, int]]:
     w = tx.tables.waits
-    found = sa.select(w.c.failed, sa.func.count().label("jobs")).where(w.c.job_id == job_id).group_by(w.c.failed)
-    counts = {row["failed"]: row["jobs"] for row in tx.all(found)}
-    return sum(counts.values()), counts.get(1, 0)
+    found = sa.select(w.c.job_id, w.c.failed, sa.func.count().label("jobs")).where(tx.by_id(w, set(ids), "job_id"))
+    rows = tx.all(found.group_by(w.c.job_id, w.c.failed))
+    counts = Counter({(row["job_id"], row["failed"]): row["jobs"] for row in rows})
+    return [(counts[job_id, 0] + counts[job_id, 1], counts[job_id, 1]) for job_id in ids]
 
 
 def renew_waits(tx: JobTransaction, dependencies: Mapping[str, Mapping[str, Place | None]]) -> None:

@@ -148,6 +148,20 @@ async def test_runs_of_sagas_share_the_read_of_their_attempts(counted, opened):
     assert [[each.fence for each in attempts] for attempts in found] == [[failed.fence], *([] for _ in others)]
 
 
+async def test_the_watches_of_one_workflow_share_their_reads(counted, opened):
+    url, trips = counted
+    bench = await opened(url)
+    children = await bench.add(3)
+    (wake,) = await bench.add(after=tuple(children), after_end=True)
+
+    async def read():
+        return await bench.store.count_dependencies(wake), sorted(await bench.store.statuses(children))
+
+    before = len(trips)
+    assert await asyncio.gather(*(read() for _ in range(MANY))) == [((3, 0), children)] * MANY
+    assert len(trips) - before < MANY
+
+
 @pytest.mark.parametrize("name", ["state_of_job", "get", "results"])
 async def test_callers_that_wait_for_jobs_share_their_reads(counted, opened, name):
     url, trips = counted
