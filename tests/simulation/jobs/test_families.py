@@ -3,7 +3,8 @@
 import pytest
 
 from acemq import MemoryJobStore
-from acemq.jobs.worker.workflow.child_cancels import ChildCancels
+from acemq.jobs.tasks.children import Children
+from acemq.jobs.values import JobStatus
 from acemq.jobs.worker.workflow.child_jobs import AwaitedJobs
 from tests.simulation.jobs import families
 from tests.simulation.quotes import missing_quotes
@@ -21,8 +22,8 @@ def test_the_rules_quote_the_manual():
     assert missing_quotes(families) == []
 
 
-async def leave_grandchildren(cancels, job):
-    return False
+async def leave_grandchildren(children, job, ids_of=Children.ids_of):
+    return [] if isinstance(job, JobStatus) else await ids_of(children, job)
 
 
 async def count_one_as_left(store, job_id):
@@ -34,7 +35,7 @@ async def count_one_as_left(store, job_id):
     ("owner", "name", "fault", "text"),
     [
         (AwaitedJobs, "_result_of", lambda jobs, handle: None, "has got"),
-        (ChildCancels, "_may_have_children", leave_grandchildren, "has run after the cancel"),
+        (Children, "ids_of", leave_grandchildren, "has run after the cancel"),
         (MemoryJobStore, "count_dependencies", count_one_as_left, "last update"),
     ],
 )
