@@ -52,7 +52,7 @@ async def cancel(task: Task) -> Figures:
     return {"seconds": round(returned - began, 2)}
 
 
-def _document(jobs: Jobs, task: Task) -> JobTask[[], None]:
+def _document(jobs: Jobs, task: Task) -> JobTask[[], object]:
     @jobs.task("page", queue=task.queue, keep_result=DAY)
     async def page(number: int) -> int:
         await asyncio.sleep(PAGE_SECONDS)
