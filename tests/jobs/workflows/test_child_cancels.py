@@ -250,7 +250,7 @@ async def test_a_requeue_of_the_workflow_takes_back_a_cancel_that_still_waits_fo
     await world.advance(HOUR)
     await jobs.queues.pause("default", by="amy")
     await handle.cancel(children=True)
-    assert (await jobs.dead.requeue_matching(JobFilter(reason="cancelled"), by="amy")).affected == 7
+    assert (await jobs.dead.requeue_matching(JobFilter(reason="cancelled"), by="amy", delay=MINUTE)).affected == 7
     await jobs.queues.resume("default", by="amy")
     assert (await world.run(handle)).state == "succeeded"
     assert sorted(world.calls) == ["a11", "a12", "a21", "a22"]
