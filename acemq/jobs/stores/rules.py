@@ -9,11 +9,14 @@ from typing import Any, TypedDict, Unpack
 from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.jobs.stores.signals import BUILT_IN_PURPOSES, CANCEL_TASK
 from acemq.jobs.values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
 from acemq.jobs.values.schedules import NewOccurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
+MAX_JOBS_PER_BATCH = 500
+"""Most jobs in a call of `statuses` or `cancel_pending`."""
 WORKER_KEPT = timedelta(days=1)
 """How long a worker is listed after its last heartbeat."""
 ATTEMPTS_KEPT = 50
@@ -46,6 +49,11 @@ def check_new_jobs(jobs: Iterable[NewJob], max_payload: int) -> None:
                 size,
                 f"is the size in bytes, headers included; the limit is {max_payload:,}. Use a claim check",
             )
+
+
+def needs_room(job: NewJob) -> bool:
+    """Whether `max_active` may refuse the job. A full store must take the cancel that would make room in it."""
+    return job.task != CANCEL_TASK
 
 
 def _headers(job: NewJob) -> Iterable[str]:
@@ -93,6 +101,20 @@ def check_cap(most: int | None) -> None:
 def check_revision(what: str, *, seen: int, found: int) -> None:
     if seen != found:
         raise StaleRevisionError(what, seen=seen, found=found)
+
+
+def check_not_built_in(job_id: str, task: str) -> None:
+    """Refuse the cancel or the edit of a job of acemq itself."""
+    if task in BUILT_IN_PURPOSES:
+        raise built_in_refusal(job_id, task)
+
+
+def built_in_refusal(job_id: str, task: str) -> JobRefusedError:
+    rule = (
+        f"belongs to acemq itself, and cannot be cancelled or edited: it {BUILT_IN_PURPOSES[task]}. "
+        "Let it run, and change the workflow instead, whose id is the argument job_id"
+    )
+    return JobRefusedError("job", job_id, rule)
 
 
 def check_edit_of_dead(edit: JobEdit) -> None:

@@ -2,10 +2,11 @@
 
 from collections import defaultdict
 from datetime import timedelta
+from decimal import Decimal
 
 import pytest
 
-from acemq import ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
+from acemq import Ack, ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
 from acemq.jobs import Actor, Breaker, Failure, JobContext, Place, Rate, current_job
 from acemq.jobs.values import GROUP_HEADER
 from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
@@ -90,6 +91,56 @@ async def test_a_throttled_failure_holds_only_its_group_and_opens_no_breaker(sim
     assert starts == {"refused": [0, 40], "other": [1]}
 
 
+async def starts_after_a_429(sim, header, retry, way="raised"):
+    """Return when the refused job and the next one of its tenant start."""
+    starts, began = [], sim.clock.monotonic()
+    classify = (lambda _: Failure.throttled(header)) if way == "classified" else None
+
+    @sim.jobs.task("ask", group_rate=THOUSAND, retry=retry, classify=classify)
+    async def ask(job: str):
+        starts.append((job, sim.clock.monotonic() - began))
+        if len(starts) > 1:
+            return None
+        if way == "returned":
+            return Ack.retry(ThrottledError(retry_after=header))
+        raise KeyError("429") if way == "classified" else ThrottledError(retry_after=header)
+
+    await sim.jobs.enqueue_many(ask.options(group="a").call(job) for job in ("refused", "next"))
+    await sim.jobs.work("default", poll=HOUR, concurrency=1)
+    await sim.advance(130)
+    return dict(starts)
+
+
+@pytest.mark.parametrize(
+    ("header", "way"),
+    [
+        ("120", "raised"),
+        (Decimal(120), "raised"),
+        ("Fri, 01 Jan 2027 00:02:00 GMT", "raised"),
+        ("Friday, 01-Jan-27 00:02:00 GMT", "raised"),
+        ("Fri Jan  1 00:02:00 2027", "raised"),
+        ("Fri, 01 Jan 2027 00:02:00 GMT", "classified"),
+        ("120", "returned"),
+    ],
+)
+async def test_each_form_of_retry_after_holds_the_job_and_its_group(sim, header, way):
+    assert await starts_after_a_429(sim, header, RetryPolicy.fixed(2, 10), way) == {"refused": 120, "next": 120}
+
+
+@pytest.mark.parametrize("header", [None, "0", 0, "", "soon", "-5", "Thu, 31 Dec 2026 23:00:00 GMT", float("nan")])
+async def test_a_429_without_a_usable_time_holds_the_group_for_the_wait_of_the_policy(sim, header):
+    assert await starts_after_a_429(sim, header, RetryPolicy.fixed(2, 10)) == {"refused": 10, "next": 10}
+
+
+@pytest.mark.parametrize(("retry", "hold"), [(RetryPolicy.fixed(24, HOUR), 60), (RetryPolicy.fixed(1, 0), 1)])
+async def test_such_a_hold_lasts_from_a_second_to_a_minute(sim, retry, hold):
+    assert await starts_after_a_429(sim, None, retry) == {"refused": 0, "next": hold}
+
+
+async def test_a_number_that_no_timedelta_can_hold_still_holds_the_group(sim):
+    assert await starts_after_a_429(sim, "9" * 30, RetryPolicy.fixed(2, 10)) == {"refused": 0}
+
+
 @pytest.mark.parametrize(("is_stored", "second_start"), [(True, 3_600), (False, 0)])
 async def test_a_hold_lasts_at_most_an_hour_and_a_lost_one_loses_no_outcome(sim, is_stored, second_start):
     starts = Starts(sim)
@@ -118,10 +169,33 @@ async def test_without_a_group_rate_a_throttled_failure_holds_nothing(sim):
     assert sim.link.calls["hold_group"] == 0
 
 
+async def test_after_a_reset_a_customer_starts_at_once_under_the_larger_plan(sim):
+    starts, month = Starts(sim), timedelta(days=30)
+
+    @sim.jobs.task("report", group_rate=Rate(1, per=month))
+    async def report(job: JobContext):
+        starts.note(job)
+
+    await sim.jobs.enqueue_many(report.options(group=each).call() for each in ("pays", "stays") * 2)
+    await sim.jobs.work("default", poll=HOUR)
+    await sim.advance(10)
+    assert await sim.jobs.queues.reset_group("default", "pays", by="shop")
+    await sim.advance(10)
+    assert starts == {"pays": [0, 10], "stays": [0]}
+    with pytest.raises(JobRefusedError, match="group"):
+        await sim.jobs.queues.reset_group("default", "")
+
+
+async def test_an_estimate_of_no_cost_counts_as_one(sim):
+    task = sim.jobs.task("ask", group_rate=THOUSAND)(nothing).options(group="a", cost=5)
+    handle = await task.options(cost=0).enqueue()
+    assert COST_HEADER not in (await handle.get()).headers
+
+
 async def test_bad_rates_and_costs_are_refused_and_nothing_is_stored(sim):
     limited = sim.jobs.task("limited", group_rate=THOUSAND)(nothing)
     plain = sim.jobs.task("plain")(nothing)
-    for cost in (0, -1, 1.5, True, "10", 2_000_000_001):
+    for cost in (-1, 1.5, True, "10", 2_000_000_001):
         with pytest.raises(ConfigurationError, match="cost="):
             limited.options(group="a", cost=cost)
     with pytest.raises(ConfigurationError, match="group_rate=100 must be a Rate"):

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 import sqlalchemy as sa
 
-from acemq.jobs.stores.rules import storable
+from acemq.jobs.stores.rules import check_not_built_in, storable
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
 from acemq.jobs.stores.sql.audit import audit_row, write_audit
 from acemq.jobs.stores.sql.duplicates import put_off_ends
@@ -18,7 +18,7 @@ from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, Values, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
-from acemq.jobs.values import Actor, CancelResult, DeadReason, Requeue
+from acemq.jobs.values import Actor, CancelResult, DeadReason, FencedId, Requeue
 lazy from acemq.jobs.stores.sql import dead, reading  # Both import the fetch, which imports this module.
 
 
@@ -26,11 +26,12 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     j = tx.tables.jobs
     seen = None
     if tx.is_callers and tx.dialect != "sqlite":
-        seen = tx.first(sa.select(j.c.cancel_at, j.c.state, j.c.fence).where(j.c.id == job_id))
+        seen = tx.first(sa.select(j.c.task, j.c.cancel_at, j.c.state, j.c.fence).where(j.c.id == job_id))
     row = seen if seen is not None and seen["state"] > PENDING else None
     is_left = row is not None
     if (row := row or next(iter(lock_runs(tx, [job_id])), None)) is None:
         return CancelResult.TOO_LATE if find_jobs(tx, [job_id]) else CancelResult.UNKNOWN
+    check_not_built_in(job_id, row["task"])
     if row["cancel_at"] is None:
         write_audit(tx, actor, "cancel", job_id, affected=[job_id], detail=note)
     if is_left:
@@ -45,11 +46,13 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
     return result
 
 
-def cancel_unstarted(tx: JobTransaction, ids: Sequence[str], actor: Actor, note: str) -> list[str]:
-    """Cancel the jobs that have not started. Locked rows are skipped, as a wait would keep the others locked."""
+def cancel_pending(tx: JobTransaction, jobs: Sequence[FencedId], actor: Actor, note: str) -> list[str]:
+    """Locked rows are skipped, as a wait would keep the others locked."""
     j = tx.tables.jobs
-    found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, ids))), skip=True)
-    rows = [row for row in found if row["state"] <= PENDING and not row["fence"] and row["cancel_at"] is None]
+    fences = {job.id: job.fence for job in jobs}
+    found = tx.lock(tx.through_key(sa.select(*j.c[*DECIDING]).where(tx.by_id(j, fences))), skip=True)
+    pending = (row for row in found if row["state"] <= PENDING and row["fence"] == fences[row["id"]])
+    rows = [row for row in pending if row["cancel_at"] is None]
     if cancelled := [row["id"] for row in rows]:
         acts = [audit_row(tx, actor, "cancel", job_id, affected=[job_id], detail=note) for job_id in cancelled]
         tx.insert(tx.tables.audit, acts)
