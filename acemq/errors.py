@@ -648,6 +648,8 @@ class JobFailedError(JobError):
 class NotWaitingError(JobError):
     """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored.
 
+    A job that has failed, as in an outage, does not raise this error. It keeps the signal for its requeue.
+
     `is_repeat`: the job had a signal of this name before its end. A dead job may not have read it.
 
     Unless the error has `is_repeat`, handle the event without the job, for example by a refund.

@@ -23,7 +23,7 @@ from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
 from acemq.jobs.stores.port import JoiningJobStore, StoreCall
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
-from acemq.jobs.stores.signals import accept
+from acemq.jobs.stores.signals import accept, state_for_signal
 from acemq.jobs.tasks.cancels import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop
 from acemq.jobs.values import (
@@ -111,6 +111,9 @@ class StandInStore(HarnessStore):
 
     def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
         return self._transactions.join_sync(within, partial(self._stage_call, call))
+
+    async def call_in[R](self, within: AsyncTransaction, call: StoreCall[R]) -> R:
+        return await self._transactions.join(within, partial(self._stage_call, call))
 
     def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:
         self._transactions.join_sync(within, _staged_in)[partial(self._in_own_loop, call)] = None
@@ -221,7 +224,7 @@ class StandInStore(HarnessStore):
         if _has_call(writes.values()):
             return self._stage_call(lambda store: store.signal(signal), connection, committer)
         row = self._data.find(signal.job_id)
-        state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
+        state, steps = (state_for_signal(row.state, row.reason), dict(row.recorded_steps or {})) if row else (None, {})
         for earlier in writes.values():
             if isinstance(earlier, _Batch) and any(job.id == signal.job_id for job in earlier.jobs):
                 state = JobState.PENDING

@@ -91,7 +91,7 @@ def edit_job(
 @command(commands, "signal", example="""acemq jobs signal ID approval '{"is_granted": true}'""")
 def signal_job(
     store: StoreAccess,
-    id: JobId,
+    id: Annotated[str, typer.Argument(metavar="ID", description="Id of the job, or with --task, its dedupe key.")],
     name: Annotated[
         str, typer.Argument(metavar="NAME", description="Name of the signal, which `acemq jobs show` prints.")
     ],
@@ -101,10 +101,16 @@ def signal_job(
     signal_id: Annotated[
         str | None, typer.Option("--id", description="Tells it from an earlier signal with the same value.")
     ] = None,
+    task: Annotated[
+        str | None, typer.Option(metavar="NAME", description="Find the job of this task by its key. Needs --id.")
+    ] = None,
     by: By = None,
 ) -> None:
     """Send a signal to a job that waits for it, or will. It ends with 1 if the job or the wait has ended."""
-    is_first, text = store.run(lambda jobs: ops.signal(jobs, id, name, value, by=operator(by), id=signal_id))
+    if task is not None and signal_id is None:
+        raise ConfigurationError("a signal by key needs --id, so that a repeat counts once; give a ticket's number")
+    job_id = id if task is None else store.run(lambda jobs: ops.receiver_by_key(jobs, task, id, name))
+    is_first, text = store.run(lambda jobs: ops.signal(jobs, job_id, name, value, by=operator(by), id=signal_id))
     store.acted(text, int(is_first))
 
 

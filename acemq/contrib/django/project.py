@@ -19,6 +19,7 @@ from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
+from acemq.jobs.tasks.key_signals import KeySignal
 lazy from acemq.contrib.django.eager import run_at_commit
 lazy from acemq.contrib.django.request_store import RequestStore, without_loop
 lazy from acemq.jobs.stores import JobStore
@@ -55,6 +56,7 @@ class Project:
         self._declared: DeclaredTasks | None = None
         self._blocking = BlockingJobs(self.jobs)
         runtime_of(self.jobs).enqueue_of_framework = self.enqueue
+        runtime_of(self.jobs).signal_of_framework = self.signal_by_key
 
     def _given(self, names: tuple[str, ...]) -> dict[str, Any]:
         given = {name: self.options[name] for name in names if name in self.options}
@@ -133,6 +135,11 @@ class Project:
             is_first = self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value, id=id)
         else:
             is_first = self._blocking.signal(job_id, name, value, id=id)
+        self.wrote()
+        return is_first
+
+    def signal_by_key(self, signal: KeySignal) -> bool:
+        is_first = self.change(lambda jobs: signal.send(runtime_of(jobs)))
         self.wrote()
         return is_first
 

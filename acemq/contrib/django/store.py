@@ -21,7 +21,7 @@ from acemq.jobs.stores import (
 )
 from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.stores.deaths import deaths_of
-from acemq.jobs.stores.port import OpenBlock, StoreCall
+from acemq.jobs.stores.port import JoiningJobStore, OpenBlock, StoreCall
 from acemq.jobs.stores.registry import job_store_at, needing_sql
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
@@ -185,8 +185,13 @@ class DjangoJobStore:
         return self.is_in_database and getattr(within, "alias", None) == self.alias
 
     def call_in_sync[R](self, within: object, call: StoreCall[R]) -> R:
+        if not self._is_own(within):
+            return cast("JoiningJobStore", self._store).call_in_sync(cast("Any", within), call)
         store = RequestStore(self.database, self.capabilities, lambda death: deaths_of(self._store).announce([death]))
         return run_at_once(call(cast("JobStore", store)))
+
+    async def call_in[R](self, within: Any, call: StoreCall[R]) -> R:
+        return await cast("JoiningJobStore", self._store).call_in(within, call)
 
     def after_commit_of(self, within: object, call: Callable[[], None]) -> None:
         transaction.on_commit(call, self.alias)

@@ -207,6 +207,8 @@ async def read_page(
     page = await store.page(place, match, after, most)
     if any(match.group not in (None, job.group) or match.lock not in (None, job.lock) for job in page.rows):
         raise ConfigurationError(f"the job store {store.name} cannot select by group or lock; select by a tag")
+    if any(match.dedupe_key not in (None, job.dedupe_key) for job in page.rows):
+        raise ConfigurationError(f"the job store {store.name} cannot select by dedupe key; select by a tag")
     if match.error and not all(has_error(job.error_type, job.last_error, match.error) for job in page.rows):
         raise ConfigurationError(f"the job store {store.name} cannot select by the error; select the jobs by their ids")
     return page
@@ -222,7 +224,7 @@ def check_filter(match: object) -> JobFilter:
             check_job_name(field, value)
         elif field in ("tag", "created_by"):
             check_text(field, value, NAME_LIMIT)
-        elif field in ("group", "lock", "error"):
+        elif field in ("group", "lock", "dedupe_key", "error"):
             check_text(field, value, KEY_LIMIT)
         elif field in ("since", "until"):
             check_instant(field, value)

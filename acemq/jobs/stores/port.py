@@ -222,6 +222,7 @@ class JobStore(Protocol):
         """Store what `accept` of `acemq.jobs.stores.signals` returns, as steps of the signal's job. Safe to repeat.
 
         A suspended job is then due now, even if its due time was edited, and its age counts from now.
+        A job that has failed keeps the signal, and stays dead.
         `False`: an earlier signal of that name is stored, or a timeout has not seen all of them.
         """
         ...
@@ -429,8 +430,12 @@ class JoiningJobStore(Protocol):
     def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
         """Give `call` a store whose methods never suspend, and read and write in the transaction.
 
-        It needs the methods of schedules, and `now`, `get`, `audit` and `edit`.
+        It needs the methods of schedules, and `now`, `get`, `audit`, `edit`, `key_holder` and `page`.
         """
+        ...
+
+    async def call_in[R](self, within: AsyncTransaction, call: StoreCall[R]) -> R:
+        """`call_in_sync` for an asynchronous transaction."""
         ...
 
     def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:

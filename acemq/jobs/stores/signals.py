@@ -18,7 +18,7 @@ import msgspec
 
 from acemq._util.json_schema import find_misfit
 from acemq.errors import ChangedArgumentError, JobRefusedError, NotWaitingError
-from acemq.jobs.values import EncodedResult, JobState, Signal
+from acemq.jobs.values import DeadReason, EncodedResult, JobState, Signal
 
 type Entries = Mapping[str, EncodedResult]
 """The recorded steps of a job, by name."""
@@ -40,6 +40,12 @@ RENEWED = f"{_OF_WAIT}-again "
 
 VERSION = f"{PREFIX}version "
 """The version of the task whose number follows has run the job."""
+GUARDS_PAST = EncodedResult("true", "application/json")
+"""The value of that entry. With any other, 0.9 has run the job, which may have passed the changes of that version."""
+RESTARTS = f"{VERSION}{10**18}"
+"""Has the `Restarts` of a job. Releases up to 0.9 take the name for a version that they lack, and leave the job."""
+ALLOW = f"{PREFIX}allow"
+"""With this signal, an operator lets a stalled job run the step that its value names."""
 SIGNAL = f"{PREFIX}signal "
 _RECEIPT = f"{PREFIX}receipt "
 ENQUEUED = f"{PREFIX}enqueued "
@@ -55,9 +61,15 @@ TIMED_OUT = EncodedResult("", "timeout")
 """The value that is stored in place of a signal when a single wait times out."""
 WAKE_TASK = "acemq.wake"
 """The task that wakes a job after the jobs for which it waits. Every worker runs it."""
+WAKE_SIGNAL = f"{PREFIX}jobs "
+"""Begins the name of its signals."""
 CANCEL_TASK = "acemq.cancel"
 """The task that cancels the children of a job after its end. Every worker since 0.9 runs it."""
 BUILT_IN_TASKS = frozenset({WAKE_TASK, CANCEL_TASK})
+_FAILURES = frozenset({
+    DeadReason.TRANSIENT, DeadReason.THROTTLED, DeadReason.TIMEOUT, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED,
+    DeadReason.ZOMBIE, DeadReason.UNREADABLE,
+})  # fmt: skip
 
 
 class SignalType(msgspec.Struct, frozen=True):
@@ -102,6 +114,17 @@ class SignalReceipt(msgspec.Struct, frozen=True):
     id: str | None = None
     needs_type: bool = False
     """A part of the value would arrive as text at a wait that does not name the contents."""
+    origin: str | None = None
+
+
+class Restarts(msgspec.Struct, frozen=True):
+    count: int = 0
+    taken: tuple[str, ...] = ()
+    """The entries of the signals that the job has read before its last restart."""
+
+    @classmethod
+    def of(cls, steps: Entries) -> Restarts:
+        return msgspec.json.decode(steps[RESTARTS].payload, type=cls) if RESTARTS in steps else cls()
 
 
 class _NotedEntry(msgspec.Struct, frozen=True):
@@ -128,6 +151,14 @@ def is_progress(name: str) -> bool:
     return not name.startswith((VERSION, ENQUEUED, RENEWED, NOTES))
 
 
+def outlasts_restart(name: str) -> bool:
+    """Signals keep their numbers, so that no sender races a restart. Those of wake jobs get new names instead."""
+    for prefix in (SIGNAL, _RECEIPT):
+        if name.startswith(prefix):
+            return not name.startswith(prefix + WAKE_SIGNAL)
+    return name.startswith(VERSION) and name != RESTARTS
+
+
 def as_entry(value: object) -> EncodedResult:
     return EncodedResult(msgspec.json.encode(value).decode(), "application/json")
 
@@ -151,6 +182,13 @@ def signals_for(name: str, steps: Entries) -> list[EncodedResult]:
     """Return the stored signals of one name, the oldest first."""
     prefix = signal_entry(name, "")
     return [steps[f"{prefix}{number + 1}"] for number in range(count_signals_for(name, steps))]
+
+
+def permissions(steps: Entries) -> list[str]:
+    """Return the entries of the signals `ALLOW` since the last restart."""
+    sent = [signal_entry(ALLOW, number + 1) for number in range(count_signals_for(ALLOW, steps))]
+    used = Restarts.of(steps).taken
+    return [entry for entry in sent if entry not in used]
 
 
 def receipt_of(entry: str, steps: Entries) -> SignalReceipt:
@@ -179,20 +217,30 @@ def is_open(wait: str, steps: Entries) -> bool:
 # The rule
 
 
+def has_failed(reason: str | None) -> bool:
+    """Whether neither the program nor a person has chosen this death, so that a requeue is to be expected."""
+    return reason in _FAILURES
+
+
+def state_for_signal(state: JobState | None, reason: str | None) -> JobState | None:
+    """Return the state that `accept` needs. A job that has failed takes signals as it did before its death."""
+    return JobState.PENDING if state is JobState.DEAD and has_failed(reason) else state
+
+
 def prefixes_to_read(signal: Signal) -> tuple[str, ...]:
     """Return how the names begin of the entries whose payloads `accept` needs. It only counts the other signals."""
     own = signal_entry(signal.name, "")
-    return _OF_WAIT, RENEWING_NOTES, own, _receipt_entry(own)
+    return _OF_WAIT, RENEWING_NOTES, RESTARTS, own, _receipt_entry(own)
 
 
 def accept(signal: Signal, state: JobState | None, steps: Entries, now: datetime) -> AcceptedSignal | None:
     """Return what a store is to write for a signal. `None`: the job needs it no more.
 
-    `state` and `steps` are those of its job. Raises `NotWaitingError` and `JobRefusedError`.
+    `state` is from `state_for_signal`, and `steps` are its job's. Raises `NotWaitingError` and `JobRefusedError`.
     """
     if (entry := _entry_for(signal, state, steps, now)) is None:
         return None
-    receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id, needs_type=signal.as_text is not None)
+    receipt = SignalReceipt(now, _count_signals(steps) + 1, signal.id, signal.as_text is not None, signal.origin)
     counts = is_first(signal, entry) or _is_queued(signal, steps)
     return AcceptedSignal(entry, _receipt_entry(entry), as_entry(receipt), counts)
 
@@ -218,7 +266,11 @@ def _entry_for(signal: Signal, state: JobState | None, steps: Entries, now: date
         return entry if len(earlier) == signal.seen else None
     types = _types_of_queue(name, steps) if is_queued else _types_of_namesake(signal, steps)
     _check_type(signal, types)
-    if _is_repeat(signal, steps) or (not is_queued and ENDED + name in steps):
+    if _is_repeat(signal, steps):
+        if is_queued:
+            _check_origin(signal, steps)
+        return None
+    if not is_queued and ENDED + name in steps:
         return None
     # Signals that the job never reads must not keep out the one that it needs.
     is_awaited = (bool(types) or name.startswith(PREFIX)) and not earlier
@@ -236,7 +288,7 @@ def is_first(signal: Signal, entry: str) -> bool:
 def _is_queued(signal: Signal, steps: Entries) -> bool:
     """Whether the job reads this name as a queue. Before any wait has said so, an id does."""
     name = signal.name
-    if signal.id is not None and BEGAN + name not in steps:
+    if RESTARTS in steps or name == ALLOW or (signal.id is not None and BEGAN + name not in steps):
         return True
     waits = map(StoredWait.of, [entry for key, entry in steps.items() if key.startswith(BEGAN)])
     return any(name in wait.signals for wait in waits) or _is_renewed(name, steps)
@@ -251,10 +303,31 @@ def _is_renewed(wait: str, steps: Entries) -> bool:
 
 def _is_repeat(signal: Signal, steps: Entries) -> bool:
     if signal.id is None:
-        return signal.value in signals_for(signal.name, steps)
+        return bool(_equal_entries(signal, steps))
     prefix, text = _receipt_entry(signal_entry(signal.name, "")), as_entry(signal.id).payload
     receipts = [entry.payload for name, entry in steps.items() if name.startswith(prefix) and text in entry.payload]
     return any(msgspec.json.decode(each, type=SignalReceipt).id == signal.id for each in receipts)
+
+
+def _equal_entries(signal: Signal, steps: Entries) -> list[str]:
+    """Return the entries of the earlier signals that have this name and value."""
+    return [
+        signal_entry(signal.name, number)
+        for number, value in enumerate(signals_for(signal.name, steps), 1)
+        if value == signal.value or (value != TIMED_OUT and signal.has_value is not None and signal.has_value(value))
+    ]
+
+
+def _check_origin(signal: Signal, steps: Entries) -> None:
+    """Refuse an equal signal of another sender. Only an id could tell whether it is a repeat."""
+    if signal.origin is None:
+        return
+    if all(receipt_of(entry, steps).origin != signal.origin for entry in _equal_entries(signal, steps)):
+        rule = (
+            f"equals an earlier one of job {signal.job_id}, so it may be a repeat or a new signal; "
+            "give each signal the id= of its event or request"
+        )
+        raise JobRefusedError("signal", signal.name, rule)
 
 
 def _has_timed_out(name: str, steps: Entries, now: datetime) -> bool:
@@ -272,6 +345,8 @@ def _count_signals(steps: Entries) -> int:
 
 
 def _types_of_queue(name: str, steps: Entries) -> list[SignalType]:
+    if name == ALLOW:
+        return [SignalType("str", {"type": "string"})]
     begun = [each.removeprefix(BEGAN) for each in steps if each.startswith(BEGAN)]
     waits = [StoredWait.of(steps[BEGAN + key]) for key in begun if ENDED + key not in steps and is_open(key, steps)]
     return [wait.signals[name] for wait in waits if name in wait.signals]

@@ -216,25 +216,17 @@ class Enqueuer:
     def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
         return JobHandle(self.runtime, check_id(job_id), task, queue, was_new=False)
 
-    async def find(self, names: Sequence[str], key: str) -> str | None:
-        """Return the id of the job that has a dedupe key, under one of the names of its task."""
-        store = await self.runtime.opened()
-        for name in names:
-            if (job_id := await store.key_holder(name, key)) is not None:
-                return job_id
-        return None
-
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
 
-    def check_may_block(self) -> None:
+    def check_may_block(self, call: str = "enqueue") -> None:
         """Raise `LoopError` in an event loop. The transaction of `once` cannot be used from another thread."""
         joined = self.runtime.transaction_to_join()
         if is_in_a_loop() and (joined is None or joined.loop is not None):
             other_way = "" if joined else ", or call this function in a thread: `await asyncio.to_thread(…)`"
             raise LoopError(
-                "enqueue_sync() would block the event loop that runs in this thread; "
-                f"write `await task.enqueue(…)`{other_way}"
+                f"{call}_sync() would block the event loop that runs in this thread; "
+                f"write `await task.{call}(…)`{other_way}"
             )
 
     def enqueue_sync(self, call: Call) -> JobHandle:

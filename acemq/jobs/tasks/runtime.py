@@ -48,10 +48,11 @@ from acemq.jobs.values import (
     RateLimit,
 )
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
+lazy from acemq.jobs.tasks.key_signals import KeySignal
 
 log = logging.getLogger("acemq")
 
-_IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in"})
+_IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in", "signal_in", "call_in"})
 """These calls use only the connection of their caller."""
 _READS = frozenset({
     "attempts", "audit", "breakers", "count", "count_dependencies", "faults", "get", "groups", "key_holder",
@@ -99,6 +100,8 @@ class JobRuntime:
         """Maps a framework's own class for an enqueued job, such as Django's `TaskResult`, to its conversion."""
         self.enqueue_of_framework: Callable[..., JobHandle] | None = None
         """Takes the task and the arguments of each `enqueue_sync`, to store the job in the framework's transaction."""
+        self.signal_of_framework: Callable[[KeySignal], bool] | None = None
+        """Sends the signal of each `signal_sync` in that transaction."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
         """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""

@@ -1,15 +1,20 @@
 """Signals on their way to a job, and the waits of a job as operators read them."""
 
 from collections.abc import Container, Sequence
+from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from typing import Any, cast
 
 import msgspec
 
 from acemq.codec import Codecs
-from acemq.codec.changes import TEXT_ADVICE, find_changes
+from acemq.codec.changes import TEXT_ADVICE, are_equal, find_changes
+from acemq.core.message import IN_BATCH, current_message, is_in_handler
 from acemq.errors import CapabilityError, ChangedArgumentError, DecodeError, EncodeError, FatalError, JobRefusedError
+from acemq.jobs.formats.ids import digest, new_job_id
 from acemq.jobs.formats.notes import end_of_wait, name_of_wait
+from acemq.jobs.formats.stalls import STALLED
 from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
 from acemq.jobs.stores import JobStore, TransactionalSignals
 from acemq.jobs.stores.signals import (
@@ -18,21 +23,20 @@ from acemq.jobs.stores.signals import (
     SIGNAL,
     TIMED_OUT,
     Entries,
+    Restarts,
     begun_waits,
     is_open,
     name_and_number,
     receipt_of,
 )
 from acemq.jobs.tasks.arguments import read_untyped
-from acemq.jobs.tasks.context import check_wait_name
+from acemq.jobs.tasks.context import CURRENT_JOB, check_wait_name
 from acemq.jobs.tasks.results import with_class, write_fields
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, AttemptRecord, EncodedResult, Signal
 
-STALLED = "has recorded the wait"
-"""Is in the note of a run whose recorded waits do not fit the code."""
 STALLED_WAITS = "stalled waits"
-"""The target of the audit records of such jobs."""
+"""The target of the audit records of jobs whose recorded waits do not fit the code."""
 
 
 class JobWait(msgspec.Struct, frozen=True):
@@ -71,7 +75,8 @@ def open_waits(steps: Entries) -> list[JobWait]:
 def taken_signals(entries: Entries) -> set[str]:
     """Return the entries of the signals that are recorded as the end of a wait."""
     waits = (name.removeprefix(ENDED) for name in entries if name.startswith(ENDED))
-    return {signal for wait in waits if (signal := end_of_wait(wait, entries).signal)}
+    taken = {signal for wait in waits if (signal := end_of_wait(wait, entries).signal)}
+    return taken.union(Restarts.of(entries).taken)
 
 
 def unread_signals(entries: Entries, taken: Container[str] = ()) -> list[str]:
@@ -113,6 +118,19 @@ def transactional(store: JobStore, call: str) -> TransactionalSignals:
     return cast("TransactionalSignals", store)
 
 
+async def send_signal(runtime: JobRuntime, signal: Signal) -> bool:
+    """Store a signal, in the transaction of the caller's `once` if the jobs are in its database."""
+    if (joined := runtime.transaction_to_join()) is not None:
+        writer = transactional(runtime.store, "once()")
+        if is_new := await joined.write(lambda within: writer.signal_in_sync(within, signal)):
+            joined.changed_jobs.add(signal.job_id)
+        return is_new
+    if (watcher := runtime.watcher) is not None:
+        watcher.before_signal(can_join=runtime.store.capabilities.transactional, has_id=signal.id is not None)
+    store = await runtime.opened()
+    return await store.signal(signal)
+
+
 def new_signal(
     runtime: JobRuntime, job_id: str, name: str, value: object, id: str | None, by: str | Actor | None = None
 ) -> Signal:
@@ -126,9 +144,38 @@ def new_signal(
     except FatalError as error:
         kind = ChangedArgumentError if isinstance(error.__cause__, EncodeError) else JobRefusedError
         raise kind("signal", name, str(error)) from error
-    actor = None if by is None else actor_of(by)
-    plain, as_text = _in_json_types(value), _part_as_text(name, value, encoded, runtime.codecs)
-    return Signal(job_id=job_id, name=name, value=encoded, plain=plain, as_text=as_text, actor=actor, id=id)
+    return Signal(
+        job_id=job_id,
+        name=name,
+        value=encoded,
+        plain=_in_json_types(value),
+        as_text=_part_as_text(name, value, encoded, runtime.codecs),
+        actor=None if by is None else actor_of(by),
+        id=id,
+        origin=digest(_origin()) if id is None else None,
+        has_value=None if encoded.content_type == "application/json" else partial(_are_alike, runtime.codecs, encoded),
+    )
+
+
+def _origin() -> object:
+    """Return what stays the same when acemq itself runs the sender again. Each other call gets a new value."""
+    if (job := CURRENT_JOB.get()) is not None:
+        with suppress(LookupError):  # No step runs.
+            return job.step_key
+        return job.id
+    if not is_in_handler():
+        return new_job_id()
+    messages = (IN_BATCH.get() or ()) if (message := current_message()) is None else [message]
+    return sorted(each.id or new_job_id() for each in messages)
+
+
+def _are_alike(codecs: Codecs, *values: EncodedResult) -> bool:
+    """The sender decodes both, because a stored hash would give an encrypted value away."""
+    try:
+        one, other = (read_untyped(codecs, each.payload, each.content_type) for each in values)
+    except DecodeError:
+        return False
+    return are_equal(one, other)
 
 
 def _part_as_text(name: str, value: object, encoded: EncodedResult, codecs: Codecs) -> str | None:

@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Concatenate, Protocol, cast, overload
 
 import msgspec
@@ -52,11 +52,12 @@ from acemq.jobs.stores.saga_marks import SAGA_HEADER
 from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.context import DirectCall, JobContext
-from acemq.jobs.tasks.results import ResultCodec, result_type
+from acemq.jobs.tasks.results import ResultCodec, declares_restart, result_type
 from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
 from acemq.jobs.values import (
     GROUP_HEADER,
     GROUP_LIMIT,
+    Actor,
     Breaker,
     Dedupe,
     FetchedJob,
@@ -69,6 +70,7 @@ from acemq.jobs.values.costs import rate_headers
 from acemq.jobs.values.limits import MAX_RATE
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
+lazy from acemq.jobs.tasks.key_signals import KeySignal, holder_of
 
 _NO_DELAY = timedelta()
 
@@ -464,8 +466,47 @@ class Task[**P, R](ConfiguredTask[P, R]):
     async def find(self, key: str) -> JobHandle[R] | None: ...
     async def find(self, key: str) -> JobHandle | None:
         """Return the job that has this dedupe key, such as an order number, or `None` if the key is free."""
-        job_id = await self._enqueuer.find(self.names, check_text("dedupe key", key, KEY_LIMIT))
+        check_text("dedupe key", key, KEY_LIMIT)
+        job_id = await holder_of(await self._enqueuer.runtime.opened(), self.names, key)
         return None if job_id is None else self.handle(job_id)
+
+    @needs_await("signal_sync(…)")
+    async def signal(
+        self, key: str, name: str, value: object = None, *, id: str, by: str | Actor | None = None
+    ) -> bool:
+        """Send a signal, as `Jobs.signal` does, to the job that has this dedupe key. `id` is that of the event.
+
+        If the key is free, its newest dead job keeps the signal for a requeue, provided that it has failed. Otherwise
+        the call raises `NotWaitingError`, with `is_repeat` if the last job of the key has had this signal.
+
+        On Redis, the search for a free key reads the ended jobs of the task.
+        """
+        runtime = self._enqueuer.runtime
+        return await KeySignal(runtime, self.names, key, name, value, id, by).send(runtime)
+
+    def signal_sync(self, key: str, name: str, value: object = None, *, id: str, by: str | Actor | None = None) -> bool:
+        """Send a signal by key, from a function without `async`. A task of `get_jobs()` joins Django's `atomic()`."""
+        self._enqueuer.check_may_block("signal")
+        runtime = self._enqueuer.runtime
+        signal = KeySignal(runtime, self.names, key, name, value, id, by)
+        if (of_framework := runtime.signal_of_framework) is not None:
+            return of_framework(signal)
+        return runtime.write_from_thread(partial(signal.send, runtime))
+
+    @needs_await("signal_in_sync(…)")
+    async def signal_in(self, within: AsyncTransaction, key: str, name: str, value: object = None, *, id: str) -> bool:
+        """Send a signal by key in your own transaction. It counts once you commit."""
+        runtime = self._enqueuer.runtime
+        return await KeySignal(runtime, self.names, key, name, value, id).send_in(runtime, within)
+
+    def signal_in_sync(self, within: SyncTransaction, key: str, name: str, value: object = None, *, id: str) -> bool:
+        """Send a signal by key in the transaction of a synchronous session or connection."""
+        runtime = self._enqueuer.runtime
+        return KeySignal(runtime, self.names, key, name, value, id).send_in_sync(runtime, within)
+
+    @cached_property
+    def declares_restart(self) -> bool:
+        return declares_restart(self._function)
 
     def with_timeout(self, timeout: timedelta) -> Task[P, R]:
         """Return the task as it runs a job that has a time limit of its own."""
@@ -488,7 +529,7 @@ class Task[**P, R](ConfiguredTask[P, R]):
             return cast("R", self._call_with_dependencies(self.arguments.dependencies, args, kwargs))
         if not self.arguments.takes_context:
             return function(*args, **kwargs)
-        context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._enqueuer.runtime.clock.now())
+        context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._enqueuer.runtime.clock)
         return function(context, *args, **kwargs)
 
     def _call_with_dependencies(
@@ -497,7 +538,7 @@ class Task[**P, R](ConfiguredTask[P, R]):
         """The caller may give some of the dependencies. The others are called."""
         given = self.arguments.bind_direct(args, kwargs)
         arguments = {name: value for name, value in given.items() if name in self.arguments.names}
-        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
+        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock)
         call = partial(self._function, **given)
         first = (context,) if self.arguments.takes_context else ()
         remaining = dependencies.without(given)

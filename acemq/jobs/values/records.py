@@ -121,6 +121,8 @@ class JobFilter(msgspec.Struct, frozen=True, kw_only=True):
     state: JobState | None = None
     group: str | None = None
     lock: str | None = None
+    dedupe_key: str | None = None
+    """The key with which a job was enqueued, even if it has freed that since."""
     error: str | None = None
     """Only dead jobs with this text in their error or its class, in any case. Some stores fold only ASCII letters."""
 

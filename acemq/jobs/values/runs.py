@@ -1,6 +1,6 @@
 """The values with which a worker fetches, starts and settles jobs."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -192,6 +192,10 @@ class Signal(msgspec.Struct, frozen=True, kw_only=True):
     """If given, the audit records a signal that is stored."""
     id: str | None = None
     """Tells a repeated call from a new signal. Without it, the value does."""
+    origin: str | None = None
+    """Stands for the step, job, message or call that sends a signal without an `id`. Only it may repeat the value."""
+    has_value: Callable[[EncodedResult], bool] | None = None
+    """Whether a stored signal has this value, if its codec may write another text each time, as encryption does."""
 
 
 class KeptResult(msgspec.Struct, frozen=True):
@@ -254,6 +258,19 @@ class GiveBack(msgspec.Struct, frozen=True, kw_only=True):
     """After this many interruptions the job is dead."""
 
 
+class Restart(msgspec.Struct, frozen=True, kw_only=True):
+    """Replaces the arguments and records of a job. Its `revision` grows, and its attempts count from 0 again."""
+
+    payload: str
+    content_type: str
+    headers: Mapping[str, str]
+    """The job's own, for a store that keeps them with the payload."""
+    forget: tuple[str, ...]
+    """The names of the steps to delete. All others stay, as a signal may have come since the worker's read."""
+    entries: Mapping[str, EncodedResult]
+    """The steps to add after that."""
+
+
 class Snooze(msgspec.Struct, frozen=True, kw_only=True):
     """Run the job later. The attempt does not count."""
 
@@ -274,6 +291,8 @@ class Snooze(msgspec.Struct, frozen=True, kw_only=True):
     """The kind of that failure."""
     clears_failure: bool = False
     """No step waits for a retry any more, so the store forgets the job's last error."""
+    restart: Restart | None = None
+    """It is written together with the snooze. A job that is cancelled instead keeps its arguments and records."""
 
 
 class Bury(msgspec.Struct, frozen=True, kw_only=True):

@@ -34,9 +34,10 @@ from acemq.jobs.admin.step_repeats import final_failures
 from acemq.jobs.admin.timeline import read_timeline
 from acemq.jobs.formats.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
-from acemq.jobs.limits import check_span
+from acemq.jobs.limits import KEY_LIMIT, check_job_name, check_span, check_text
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.tasks.cancels import CHILDREN_FIRST
+from acemq.jobs.tasks.key_signals import receiver_of
 from acemq.jobs.tasks.signals import names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.values.costs import cost_of, own_group_rate
@@ -212,17 +213,27 @@ async def describe_cancelled(jobs: Jobs, job_id: str) -> str:
     )
 
 
+async def receiver_by_key(jobs: Jobs, task: str, key: str, name: str) -> str:
+    """Return the id of the job that `Task.signal` would choose. Only a known task has its aliases."""
+    known = tasks_of(jobs).get(check_job_name("task", task))
+    names = (task,) if known is None else known.names
+    return await receiver_of(await opened_store(jobs), names, check_text("dedupe key", key, KEY_LIMIT), name)
+
+
 async def signal(
     jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor, id: str | None = None
 ) -> tuple[bool, str]:
     """Send a signal whose value is given as JSON. Returns whether it counts, and what happens now."""
     value = None if json is None else read_value(json, await awaited_type(jobs, job_id, name))
-    waits = await jobs.read.waits((await _find_job(jobs, job_id)).id)
+    job = await _find_job(jobs, job_id)
+    waits = await jobs.read.waits(job.id)
     awaited = [each for wait in waits for each in wait.signal_names]
     if not await jobs.signal(job_id, name, value, id=id, by=by):
         if any(name in wait.signals for wait in waits):
             return False, f"The job has had this signal {name!r} before. To send it once more, give it a new id."
         return False, f"The job has had a signal {name!r} before. It takes the first one that fits its type."
+    if job.state is JobState.DEAD:
+        return True, f"Signal {name!r} is kept, but job {job.id} is dead. It reads the signal after a requeue."
     if name in awaited:
         return True, f"Signal {name!r} is sent."
     instead = f" Now it waits for: {', '.join(map(repr, awaited))}." if awaited else ""

@@ -134,11 +134,8 @@ class MemoryReading:
             Place.ARCHIVE: self._data.archive,
             Place.DEAD: self._data.dead,
         }[place].values()
-        same = [
-            (field, value)
-            for field in ("queue", "task", "reason", "fault", "created_by", "schedule", "state", "group", "lock")
-            if (value := getattr(match, field)) is not None
-        ]
+        fields = ("queue", "task", "reason", "fault", "created_by", "schedule", "state", "group", "lock", "dedupe_key")
+        same = [(field, value) for field in fields if (value := getattr(match, field)) is not None]
         return (
             row
             for row in rows

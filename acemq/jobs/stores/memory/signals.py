@@ -1,8 +1,8 @@
 """Signals in a job store in memory, by the rules of `acemq.jobs.stores.signals`."""
 
 from acemq.jobs.stores.memory.controls import Controls
-from acemq.jobs.stores.signals import accept
-from acemq.jobs.values import JobView, Signal
+from acemq.jobs.stores.signals import accept, state_for_signal
+from acemq.jobs.values import JobState, JobView, Signal
 
 
 class MemorySignals(Controls):
@@ -14,13 +14,13 @@ class MemorySignals(Controls):
         now = self._data.now()
         row = data.find(signal.job_id)
         steps = (row.recorded_steps if row else None) or {}
-        accepted = accept(signal, row.state if row else None, steps, now)
+        accepted = accept(signal, state_for_signal(row.state, row.reason) if row else None, steps, now)
         if row is None or accepted is None:
             return False
         row.recorded_steps = steps | {accepted.entry: signal.value, accepted.receipt_entry: accepted.receipt}
         if signal.actor is not None:
             self._write_audit(signal.actor, "signal", row.id, now, affected=(row.id,), detail=signal.name)
-        if row.waiting is JobView.SUSPENDED:
+        if row.state is JobState.PENDING and row.waiting is JobView.SUSPENDED:
             row.eligible_since = now
             data.pend(row, min(row.due_at, now), row.waiting)
             data.changes.notify((row.queue,))

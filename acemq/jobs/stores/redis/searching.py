@@ -7,7 +7,10 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.saga_reasons import stored_filter
 from acemq.jobs.values import Cursor, JobFilter, Place
 
-_FIELDS = ("tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock", "error")
+_FIELDS = (
+    "tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock", "dedupe_key",
+    "error",
+)  # fmt: skip
 
 
 def entry_of(cursor: Cursor) -> str:

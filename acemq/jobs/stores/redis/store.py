@@ -20,7 +20,7 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.schedules import RedisSchedules
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedInserts
-from acemq.jobs.stores.signals import SIGNAL, accept, is_progress, prefixes_to_read, signal_entry
+from acemq.jobs.stores.signals import SIGNAL, accept, is_progress, prefixes_to_read, signal_entry, state_for_signal
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
     BreakerReport,
@@ -241,14 +241,16 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         wanted = {"id": signal.job_id, "prefixes": prefixes_to_read(signal), "signals": SIGNAL}
         sent = {"id": signal.job_id, "value": signal.value, "actor": signal.actor, "detail": signal.name}
         while True:
-            state, found, count, now = await self._runner.step("read_waits", **wanted)
+            state, reason, found, count, now = await self._runner.step("read_waits", **wanted)
             steps = {name: from_lua(EncodedResult, result) for name, result in found}
             # The rule only counts the signals of other names, so they stay in Redis.
             others = count - sum(name.startswith(SIGNAL) for name in steps)
             steps |= {signal_entry("\n", number): signal.value for number in range(others)}
-            if (accepted := accept(signal, JobState(state) if state else None, steps, to_datetime(now))) is None:
+            for_signal = state_for_signal(JobState(state) if state else None, reason)
+            if (accepted := accept(signal, for_signal, steps, to_datetime(now))) is None:
                 return False
-            if await self._runner.step("signal", **sent, **accepted._asdict()):
+            died_of = reason if state == JobState.DEAD else None
+            if await self._runner.step("signal", **sent, **accepted._asdict(), died_of=died_of):
                 return accepted.counts
 
     async def key_holder(self, task: str, key: str) -> str | None:

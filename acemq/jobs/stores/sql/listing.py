@@ -64,7 +64,8 @@ _IN_INDEX_ORDER = sa.text(
 def page(tx: JobTransaction, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
     check_page(most)
     table, at = _place(tx, place)
-    _stop_at_limit(tx)
+    if match.dedupe_key is None:  # A signal reads the few jobs of a key, in a transaction whose settings must stay.
+        _stop_at_limit(tx)
     found = sa.select(table).where(*_matching(tx, place, match))
     if place is Place.ACTIVE:  # ids grow with the time at which they were made
         found = found.where(table.c.id < after.id) if after else found
@@ -117,6 +118,7 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by", "schedule")}
     same["last_reason"] = None if place is Place.DEAD else match.reason
     same["lock_key"] = match.lock
+    same["dedupe_key"] = match.dedupe_key
     texts = (*same.values(), match.tag, match.fault, match.group, match.error)
     if any(isinstance(text, str) and storable(text) != text for text in texts):
         return [sa.false()]  # no job has such a text, and the database would refuse it

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 from sqlalchemy.exc import IntegrityError
 
-from acemq.jobs.stores.signals import PREFIX, accept, as_entry, prefixes_to_read
+from acemq.jobs.stores.signals import PREFIX, accept, as_entry, prefixes_to_read, state_for_signal
 from acemq.jobs.stores.sql import reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import to_encoded
@@ -19,13 +19,13 @@ from acemq.jobs.stores.sql.rows import Values, to_time
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import MYSQL
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import EncodedResult, Signal
+from acemq.jobs.values import EncodedResult, JobState, Signal
 
 
 def send(tx: JobTransaction, signal: Signal) -> bool:
     t = tx.tables.steps
     job_id = signal.job_id
-    state = reading.state(tx, job_id)
+    state = _read_state(tx, job_id)
     steps = _read_entries(tx, signal)
     while (accepted := accept(signal, state, steps, to_time(tx.now))) is not None:
         with latest_rows(tx.connection):
@@ -53,6 +53,15 @@ def wait_for_sender(tx: JobTransaction, job_id: str, entry: str) -> bool:
     if is_free := _insert(tx, key | asdict(as_entry(None))):
         tx.delete_each(t, [key])
     return not is_free
+
+
+def _read_state(tx: JobTransaction, job_id: str) -> JobState | None:
+    dead = tx.tables.dead.c
+    while (state := reading.state(tx, job_id)) is JobState.DEAD:
+        # A requeue or a purge may come between the two reads.
+        if (row := tx.first(sa.select(dead.reason).where(dead.id == job_id))) is not None:
+            return state_for_signal(state, row["reason"])
+    return state
 
 
 def _read_entries(tx: JobTransaction, signal: Signal) -> dict[str, EncodedResult]:

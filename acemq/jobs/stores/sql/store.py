@@ -60,7 +60,7 @@ from acemq.jobs.stores.sql import (
 from acemq.jobs.stores.sql.cancelled import SqlCancelledJobs
 from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.duplicates import OpenDuplicates
-from acemq.jobs.stores.sql.joined_store import JoinedStore
+from acemq.jobs.stores.sql.joined_store import Join, JoinedStore
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
@@ -282,7 +282,13 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         return isinstance(within, Session) and is_same_database(writing_engine(within), own)
 
     def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
-        return run_at_once(call(cast("JobStore", JoinedStore(self._runner, within))))
+        return self._call_joined(call, lambda work: self._runner.join_sync(within, work))
+
+    async def call_in[R](self, within: AsyncTransaction, call: StoreCall[R]) -> R:
+        return await self._runner.join(within, lambda tx: self._call_joined(call, lambda work: work(tx)))
+
+    def _call_joined[R](self, call: StoreCall[R], join: Join) -> R:
+        return run_at_once(call(cast("JobStore", JoinedStore(self._runner.dialect, join))))
 
     def after_commit_of(self, within: SyncTransaction, call: Callable[[], None]) -> None:
         follow_commit(writing_connection(cast("Session", within))).writes[call] = None

@@ -178,6 +178,8 @@ class JobTables:
             "dead_at id",
             *(f"{each} dead_at id" for each in ("queue", "task", "reason", "fault")),
         )
+        self._index_keys(self.done, "finished_at")
+        self._index_keys(self.dead, "dead_at")
         self.places = {Place.ACTIVE: self.jobs, Place.ARCHIVE: self.done, Place.DEAD: self.dead}
         self.attempts = self._table(
             "job_attempts",
@@ -241,6 +243,12 @@ class JobTables:
         }
         for name, (where, *columns_) in partial.items():
             sa.Index(f"{self.jobs.name}_{name}", *columns_, postgresql_where=where, sqlite_where=where)
+
+    def _index_keys(self, ended: sa.Table, time: str) -> None:
+        """A signal finds the last job of its key by this index. Tables up to 0.9 lack it, and work without it."""
+        has_key = ended.c.dedupe_key.is_not(None)
+        columns = ended.c["dedupe_key", "task", time, "id"]
+        sa.Index(f"{ended.name}_key", *columns, postgresql_where=has_key, sqlite_where=has_key)
 
     def _add_groups(self) -> None:
         self.jobs.append_column(added_column("turn", BIG))

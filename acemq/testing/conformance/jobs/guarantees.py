@@ -19,6 +19,7 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("debounce loses no call", ("J-231", "J-232", "J-236", "J-237")),
     GuaranteeRow("a job can wait for a signal", ("J-240", "J-241", "J-243", "J-244")),
     GuaranteeRow("signals queue up; progress renews attempts", ("J-249", "J-262")),
+    GuaranteeRow("a failed job keeps signals, and is found by its key", ("J-267", "J-268")),
     GuaranteeRow("failed steps are seen and repeated", ("J-264", "J-265", "J-266")),
     GuaranteeRow("groups take turns, with exact caps", ("J-250", "J-253", "J-256")),
     GuaranteeRow("a rate for each group, and costs", ("J-280", "J-281", "J-283", "J-284")),

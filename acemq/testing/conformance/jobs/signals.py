@@ -25,10 +25,13 @@ from acemq.jobs.values import (
     FencedId,
     GiveBack,
     JobEdit,
+    JobFilter,
     JobView,
+    Place,
     Requeue,
     Signal,
     Snooze,
+    Until,
 )
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
@@ -235,3 +238,34 @@ class SignalScenarios(JobStoreHooks):
         assert [await store.key_holder(*each) for each in (("t", "k"), ("t", "K"), ("u", "k"))] == [job_id, None, None]
         await bench.forward(2 * HOUR)
         assert await store.key_holder("t", "k") is None
+
+    @job_scenario("J-267", "a job that has failed keeps a signal for its requeue, and stays dead")
+    async def test_j267_failed(self, bench: Bench) -> None:
+        store = bench.store
+        run = await _suspend(store, await _begin_wait(bench))
+        await bench.forward(MONTH)
+        await bench.bury(await bench.run_one(), reason=DeadReason.TRANSIENT)
+        before = await bench.get(run)
+        assert [await _send(store, run) for _ in range(2)] == [True, False]
+        assert (await bench.get(run), await bench.fetch()) == (before, [])
+        await store.requeue([run.id], Requeue(), OPERATOR)
+        await _suspend(store, await bench.run_one())
+        assert signals_for("ok", await store.steps(run.id)) == [as_entry(1)]
+        assert await bench.fetch_ids(10) == [run.id]
+
+    @job_scenario("J-268", "jobs are listed by their dedupe key, also after they have freed it")
+    async def test_j268_filter(self, bench: Bench) -> None:
+        dead: list[str] = []
+        for key in ("k", "K", "k ", "k"):
+            dead += await bench.add_dead(dedupe=Dedupe(key, Until.DONE))
+            await bench.forward(HOUR)
+        await bench.add_dead()
+        await bench.add_dead(task="u", dedupe=Dedupe("k", Until.DONE))
+        done = await bench.add(dedupe=Dedupe("k", Until.DONE))
+        await bench.succeed(await bench.run_one())
+        active = await bench.add(dedupe=Dedupe("k", Until.DONE))
+        await bench.add()
+        match = JobFilter(task="t", dedupe_key="k")
+        for place, ids in ((Place.DEAD, [dead[3], dead[0]]), (Place.ARCHIVE, done), (Place.ACTIVE, active)):
+            assert [job.id for job in (await bench.store.page(place, match, None, 10)).rows] == ids
+            assert (await bench.store.count(place, match, 10)).value == len(ids)
