@@ -16,7 +16,7 @@ lazy from acemq.jobs.sagas import SagaOptions
 lazy from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware, current_job
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 lazy from acemq.jobs.tasks.signals import JobWait
-lazy from acemq.jobs.tasks.snooze import JobSnooze
+lazy from acemq.jobs.tasks.snooze import JobRestart, JobSnooze
 lazy from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
 lazy from acemq.jobs.tasks.watching import JobUpdate
 lazy from acemq.jobs.values import (
@@ -83,6 +83,7 @@ __all__ = [
     "JobLimits",
     "JobReader",
     "JobRecord",
+    "JobRestart",
     "JobSnooze",
     "JobState",
     "JobStep",

@@ -1,4 +1,4 @@
-"""Simulated crashes of jobs: before a direct send, before the record of each step, and before that of the success."""
+"""Simulated crashes of jobs: before a direct send, before the record of each step, the first restart and the success."""
 
 from typing import Any, cast
 
@@ -8,7 +8,7 @@ from acemq.jobs.formats.saga_log import BEGAN_STEP, log_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, run_of
-from acemq.jobs.values import Bury, FencedId, GiveBack, JobOutcome, Retry, Succeed
+from acemq.jobs.values import Bury, FencedId, GiveBack, JobOutcome, Retry, Snooze, Succeed
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.runs import Runs
@@ -17,6 +17,7 @@ from acemq.testing.crashes import MAX_CRASHES, SEND_RULE, Crashes, DirectCalls
 _MAX_LOST_STEPS = 3
 """A step with a new name in each run would otherwise crash for ever."""
 _SUCCESS = "the success"
+_RESTART = "the restart"
 _STEP_RULE = (
     "Write to the database under once(), give each call to another service job.step_key, "
     "keep effects and changing values in steps, and give a step the same name in each run"
@@ -46,7 +47,7 @@ class CrashingRuns(Runs):
 
     def before_success(self, job: FencedId) -> None:
         if (run := self.leased.get(job)) is not None:
-            self._reach_success(run)
+            self._reach_end(run, _SUCCESS, _SUCCESS_RULE)
             self._stop_if_crashed(run)
 
     def before_entry(self, job: FencedId, entry: str) -> None:
@@ -69,12 +70,12 @@ class CrashingRuns(Runs):
                     self._crashes.note_problem((job.id, work), "has failed")
         self._stop_if_crashed(run)
 
-    def _reach_success(self, run: JobRun) -> None:
+    def _reach_end(self, run: JobRun, end: str, rule: str) -> None:
         job = run.job.job
         if job not in self._crashed:
             for work in sorted(self._crashes.lost_steps.get(job.id, ())):
                 self._crashes.note_problem((job.id, work), "has taken another path, and has left out that step")
-            self._strikes(run, _SUCCESS, "the record of the success", _SUCCESS_RULE)
+            self._strikes(run, end, f"the record of {end}", rule)
 
     def _strikes(self, run: JobRun, work: str, place: str, rule: str) -> bool:
         job, options = run.job.job, run.task.defaults
@@ -97,7 +98,9 @@ class CrashingRuns(Runs):
         job = run.job.job
         if job not in self._crashed and run.own_end.transaction is None:
             if isinstance(outcome, Succeed) and outcome.duplicate_of is None:
-                self._reach_success(run)
+                self._reach_end(run, _SUCCESS, _SUCCESS_RULE)
+            elif isinstance(outcome, Snooze) and outcome.restart is not None:
+                self._reach_end(run, _RESTART, _STEP_RULE)
             elif isinstance(outcome, Retry | Bury) and outcome.failure and run.cancelled is None:
                 how = f"has failed with {outcome.failure.error_type}: {outcome.failure.text}"
                 self._crashes.note_problem((job.id, _SUCCESS), how)

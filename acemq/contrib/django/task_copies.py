@@ -3,11 +3,11 @@
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields
-from datetime import UTC, datetime
 from typing import Any
 
 from acemq.contrib.django.project import aliases, project_of
 from acemq.contrib.django.tasks_api import Task
+from acemq.core.clock import SystemClock
 from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall
 
 
@@ -31,7 +31,7 @@ class BackendTask(Task):
         job = CURRENT_JOB.get()
         if job is None and self.backend in aliases():
             task = project_of(self.backend).declared.add(self).job_task
-            job = DirectCall(task, {"args": args, "kwargs": kwargs}).context(datetime.now(UTC))
+            job = DirectCall(task, {"args": args, "kwargs": kwargs}).context(SystemClock())
         token = CURRENT_JOB.set(job)
         try:
             yield

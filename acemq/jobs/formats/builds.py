@@ -8,7 +8,7 @@ from typing import NamedTuple
 from acemq.core.builds import AWAITS_BUILD
 from acemq.core.clock import utc_timestamp
 from acemq.jobs.formats.headers import VERSION_HEADER
-from acemq.jobs.stores.signals import VERSION
+from acemq.jobs.stores.signals import RESTARTS, VERSION
 from acemq.jobs.values import AttemptRecord
 
 LEFT_JOBS = "jobs that wait for a build"
@@ -35,6 +35,6 @@ class BuildWait(NamedTuple):
 
 def version_of(headers: Mapping[str, str], entries: Iterable[str] = ()) -> int:
     """Return the highest version that has enqueued or run a job. A damaged one counts as missing."""
-    recorded = (name.removeprefix(VERSION) for name in entries if name.startswith(VERSION))
+    recorded = (name.removeprefix(VERSION) for name in entries if name.startswith(VERSION) and name != RESTARTS)
     texts = (headers.get(VERSION_HEADER, ""), *recorded)
     return max((int(text) for text in texts if re.fullmatch("[0-9]{1,19}", text)), default=1)

@@ -21,6 +21,7 @@ from acemq.jobs.values import (
     GiveBack,
     JobRecord,
     JobView,
+    Restart,
     Retry,
     Snooze,
     WorkerRecord,
@@ -81,6 +82,7 @@ class RunEnd(msgspec.Struct, frozen=True, gc=False):
     replaces: int | None = None
     """The fencing token of an `AttemptRecord` that is to be deleted."""
     clears_failure: bool = False
+    restart: Restart | None = None
 
     @property
     def is_counted(self) -> bool:
@@ -125,6 +127,7 @@ def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEn
                 note=outcome.note,
                 replaces=outcome.replaces,
                 clears_failure=outcome.clears_failure,
+                restart=outcome.restart,
             )
         case GiveBack() if job.interruptions >= outcome.most:
             return RunEnd("dead", DeadReason.INTERRUPTED)

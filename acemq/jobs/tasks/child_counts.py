@@ -7,20 +7,21 @@ from acemq._util.aio import side_by_side
 from acemq._util.aio.portal import is_in_a_loop
 from acemq.jobs.formats.ids import derived_job_id, digest
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import PREFIX, Entries, signals_for
+from acemq.jobs.stores.signals import WAKE_SIGNAL, Entries, Restarts, signals_for
 from acemq.jobs.tasks.child_records import CHILD_RESULT
 from acemq.jobs.values import JobRecord, JobState
 
 MAX_READS_AT_ONCE = 100
 
 
-def wake_signal(wait: str) -> str:
-    return f"{PREFIX}jobs {digest(wait)}"
+def wake_signal(wait: str, entries: Entries) -> str:
+    restarts = Restarts.of(entries).count
+    return WAKE_SIGNAL + (digest(wait, restarts) if restarts else digest(wait))
 
 
-def wake_job_id(parent: str, created_at: datetime, wait: str, wakes: int) -> str:
+def wake_job_id(parent: str, created_at: datetime, signal: str, wakes: int) -> str:
     """After a wake, a dead job may be requeued, and then needs another one."""
-    return derived_job_id(f"{parent} {wake_signal(wait)} {wakes}", created_at)
+    return derived_job_id(f"{parent} {signal} {wakes}", created_at)
 
 
 class ChildCounter:
@@ -28,8 +29,9 @@ class ChildCounter:
 
     def __init__(self, job: JobRecord, entries: Entries, wait: str, total: int) -> None:
         self.total = total
-        wakes = len(signals_for(wake_signal(wait), entries))
-        self._wakes = [wake_job_id(job.id, job.created_at, wait, each) for each in (wakes, wakes - 1) if each >= 0]
+        signal = wake_signal(wait, entries)
+        wakes = len(signals_for(signal, entries))
+        self._wakes = [wake_job_id(job.id, job.created_at, signal, each) for each in (wakes, wakes - 1) if each >= 0]
         self._collected = {name.removeprefix(CHILD_RESULT) for name in entries if name.startswith(CHILD_RESULT)}
         self._read: tuple[int, int] | None = None
 

@@ -19,7 +19,7 @@ lazy from sqlalchemy.orm import Session
 from acemq._util.builders import needs_await
 from acemq._util.checks import check_kind
 from acemq._util.inspection import is_async, signature_of
-from acemq.core.clock import Duration
+from acemq.core.clock import Clock, Duration
 from acemq.core.retry import RetryPolicy
 from acemq.engine.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobFailedError, JobRefusedError, JobStoppedError
@@ -90,6 +90,10 @@ class StepControl(Protocol):
     def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any: ...
     async def wait(self, request: WaitRequest) -> Any: ...
     def wait_sync(self, request: WaitRequest) -> Any: ...
+    async def is_changed(self, step: str) -> bool: ...
+    def is_changed_sync(self, step: str) -> bool: ...
+    async def now(self) -> datetime: ...
+    def now_sync(self) -> datetime: ...
 
 
 class RunControl(Protocol):
@@ -105,6 +109,8 @@ class RunControl(Protocol):
         """The time that a replay has spent on recorded timers, which does not count toward the timeout."""
         ...
 
+    @property
+    def restarts(self) -> int: ...
     @property
     def has_new_attempts(self) -> bool: ...
     @property
@@ -317,6 +323,30 @@ class JobContext:
             retry = _take_policy(call, kwargs)
             return self._run.steps.run_sync(name, partial(call, *args, **kwargs), retry)
 
+    @needs_await("changed_sync(…)")
+    async def changed(self, name: str) -> bool:
+        """Whether the job takes the new path of a deploy here: `if await job.changed(f"fee {month}"): …`.
+
+        It is false where the job has been before, as its records lie ahead. Otherwise it is true, and recorded as the
+        step `changed {name}`. Later runs get the same answer. A name occurs once in a run, and not in a step or saga.
+        """
+        step = _step_of_change(name)
+        return await self._run.steps.is_changed(step) and await self.step(step, _true)
+
+    def changed_sync(self, name: str) -> bool:
+        """`changed` for a handler that is a plain function."""
+        step = _step_of_change(name)
+        return self._run.steps.is_changed_sync(step) and self.step_sync(step, _true_sync)
+
+    @needs_await("now_sync(…)")
+    async def now(self, name: str) -> datetime:
+        """Record the time of the job store as a step, in UTC. In a harness, that is the time of its clock."""
+        return await self.step(name, self._run.steps.now)
+
+    def now_sync(self, name: str) -> datetime:
+        """`now` for a handler that is a plain function."""
+        return self.step_sync(name, self._run.steps.now_sync)
+
     @needs_await("sleep_sync(…)")
     async def sleep(self, name: str, duration: Duration) -> None:
         """Suspend the job for a time, at most ten years. It holds no worker meanwhile, and uses no attempt.
@@ -440,10 +470,14 @@ class JobContext:
 
     @property
     def step_key(self) -> str:
-        """`{job id}/{name}` of the running step: an idempotency key for the service that the step calls."""
+        """`{job id}/{name}` of the running step: an idempotency key for the service that the step calls.
+
+        After a `JobRestart`, it is `{job id}.{number of restarts}/{name}`.
+        """
         if (name := _CURRENT_STEP.get()) is None:
             raise LookupError("no step runs here; read step_key inside the function that step() calls")
-        return f"{self.id}/{name}"
+        restarts = self._run.restarts
+        return f"{self.id}.{restarts}/{name}" if restarts else f"{self.id}/{name}"
 
     @needs_await("finish_in_sync(…)")
     async def finish_in(self, within: AsyncSession | AsyncConnection, *, result: object = UNSET) -> None:
@@ -477,6 +511,20 @@ def _name(field: str, name: object) -> str:
         return check_wait_name(field, name)
     except JobRefusedError as error:
         raise FatalError(str(error)) from None
+
+
+def _step_of_change(name: str) -> str:
+    if (step := _CURRENT_STEP.get()) is not None:
+        raise FatalError(f"changed({name!r}) is inside step {step!r}; call it between the steps of a workflow")
+    return f"changed {_name('name of the change', name)}"
+
+
+async def _true() -> bool:
+    return True
+
+
+def _true_sync() -> bool:
+    return True
 
 
 def _wait(name: str, limit: Duration | None) -> WaitRequest:
@@ -548,8 +596,8 @@ def within_step(name: str, call: object, *, of_saga: bool = False) -> Generator[
 class _UnrecordedSteps:
     """Makes the calls of steps, in which `current_job()` must work for the step's key."""
 
-    def __init__(self, job: JobContext) -> None:
-        self._job = job
+    def __init__(self, job: JobContext, clock: Clock) -> None:
+        self._job, self._clock = job, clock
 
     async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
         with self._as_current():
@@ -570,6 +618,18 @@ class _UnrecordedSteps:
     def wait_sync(self, request: WaitRequest) -> Any:
         raise ConfigurationError(f"wait {request.name!r} needs a job; enqueue the task, in a test with a JobsHarness")
 
+    async def is_changed(self, step: str) -> bool:
+        return True
+
+    def is_changed_sync(self, step: str) -> bool:
+        return True
+
+    async def now(self) -> datetime:
+        return self._clock.now()
+
+    def now_sync(self) -> datetime:
+        return self._clock.now()
+
     @contextmanager
     def _as_current(self) -> Generator[None]:
         token = CURRENT_JOB.set(self._job)
@@ -589,12 +649,14 @@ class DirectCall:
     results: Mapping[str, Any] = frozendict()
     step_results: Mapping[str, Any] = results
     extra_seconds = 0.0
+    restarts = 0
     steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:
         self.task, self.arguments = task, arguments
 
-    def context(self, now: datetime) -> JobContext:
+    def context(self, clock: Clock) -> JobContext:
+        now = clock.now()
         options = self.task.defaults
         job = FetchedJob(
             job=FencedId(new_job_id(), 1), task=self.task.name, queue=options.queue, priority=options.priority,
@@ -602,7 +664,7 @@ class DirectCall:
             payload="", content_type="", headers={}, tags=(), created_by=None,
         )  # fmt: skip
         context = JobContext(job, self, now)
-        self.steps = _UnrecordedSteps(context)
+        self.steps = _UnrecordedSteps(context, clock)
         return context
 
     def shares_worker_with(self, other: JobRecord) -> bool:

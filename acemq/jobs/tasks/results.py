@@ -25,13 +25,13 @@ from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.arguments import from_stored, to_stored
-from acemq.jobs.tasks.snooze import JobSnooze
+from acemq.jobs.tasks.snooze import JobRestart, JobSnooze
 from acemq.jobs.values import MAX_ENTRY_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
 _STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, timedelta, Decimal, bytes)}
 """Types that need no annotation, as the stored result names them. Functions such as `uuid4` have none."""
-_NO_DATA = (Awaitable, Coroutine, Ack, JobSnooze)
+_NO_DATA = (Awaitable, Coroutine, Ack, JobSnooze, JobRestart)
 _NO_LIMIT = sys.maxsize
 
 type _Write = Callable[[dict[str, object]], EncodedResult]
@@ -290,6 +290,22 @@ def result_type(function: Callable[..., object], *classes: type) -> Any:
 
     Raises `HandlerTypeError`.
     """
+    try:
+        return _value_type(_annotation_of(function, *classes))
+    except Exception as error:  # an annotation is any expression
+        raise HandlerTypeError(
+            f"its return annotation cannot be resolved: {error}; import what it names at run time"
+        ) from error
+
+
+def declares_restart(function: Callable[..., Any]) -> bool:
+    """Whether the return annotation of a task names `JobRestart`."""
+    with suppress(Exception):  # Only a task with `keep_result` must have an annotation that can be resolved.
+        return JobRestart in members_of(_annotation_of(function, JobRestart))
+    return False
+
+
+def _annotation_of(function: Callable[..., Any], *classes: type) -> Any:
     while isinstance(function, partial):
         function = function.func
     if inspect.isclass(function):
@@ -297,12 +313,7 @@ def result_type(function: Callable[..., object], *classes: type) -> Any:
     target = inspect.unwrap(function)
     if not inspect.isroutine(target):
         target = inspect.unwrap(target.__call__)
-    try:
-        return _value_type(return_annotation(target, *classes))
-    except Exception as error:  # an annotation is any expression
-        raise HandlerTypeError(
-            f"its return annotation cannot be resolved: {error}; import what it names at run time"
-        ) from error
+    return return_annotation(target, *classes)
 
 
 def _value_type(annotation: Any) -> Any:
@@ -313,7 +324,7 @@ def _value_type(annotation: Any) -> Any:
     if origin in (Awaitable, Coroutine) and parts:
         return _value_type(parts[-1])
     if is_union(annotation):
-        values = [_value_type(each) for each in parts if each not in (Ack, JobSnooze)]
+        values = [_value_type(each) for each in parts if each not in (Ack, JobSnooze, JobRestart)]
         return reduce(lambda one, other: one | other, values) if values else annotation
     return Any if isinstance(annotation, typing.TypeVar) else annotation
 

@@ -161,6 +161,8 @@ class JobData:
             self.note_failure(row, end.reason, failure)
         row.attempt -= not end.is_counted
         row.interruptions += end.is_interruption
+        if end.restart is not None:
+            row.restart(end.restart)
         if end.view is JobView.SUSPENDED:
             row.eligible_since = due
         self.pend(row, due, end.view)

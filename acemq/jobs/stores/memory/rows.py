@@ -23,6 +23,7 @@ from acemq.jobs.values import (
     KeptResult,
     NewJob,
     RateLimit,
+    Restart,
 )
 from acemq.jobs.values.limits import LONGEST_RETENTION
 
@@ -116,6 +117,16 @@ class JobRow(msgspec.Struct, kw_only=True):
         """Let the result last as long as the job."""
         if self.result is not None:
             self.result = KeptResult(self.result.value, LONGEST_RETENTION)
+
+    def restart(self, new: Restart) -> None:
+        forgotten = set(new.forget)
+        kept = {name: entry for name, entry in (self.recorded_steps or {}).items() if name not in forgotten}
+        self.recorded_steps = kept | dict(new.entries)
+        self.payload = new.payload
+        self.content_type = new.content_type
+        self.original_payload = None
+        self.revision += 1
+        self.attempt = self.interruptions = 0
 
     def has_expired_result(self, now: datetime) -> bool:
         return self.result is not None and self.finished_at is not None and self.finished_at + self.result.keep <= now

@@ -9,7 +9,7 @@ import msgspec
 
 from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
 from acemq.jobs.stores.saga_reasons import as_read, as_stored
-from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Start, Succeed
+from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Snooze, Start, Succeed
 from acemq.jobs.values.costs import cost_of, own_group_rate
 
 LARGE_CALL_SIZE = 10_000
@@ -142,10 +142,16 @@ def start_of(start: Start) -> dict[str, object]:
 
 def ended_runs(outcomes: Iterable[JobOutcome]) -> list[object]:
     """Return the argument of `steps.settle`."""
-    return [
-        each.job if each == Succeed(job=each.job) else {"kind": type(each).__name__, **for_lua(each)}
-        for each in map(as_stored, outcomes)
-    ]
+    return [each.job if each == Succeed(job=each.job) else _outcome(each) for each in map(as_stored, outcomes)]
+
+
+def _outcome(outcome: JobOutcome) -> dict[str, object]:
+    fields: dict[str, object] = {"kind": type(outcome).__name__, **for_lua(outcome)}
+    if isinstance(outcome, Snooze) and (new := outcome.restart) is not None:
+        call = StoredCall(new.payload, new.content_type, dict(new.headers)).encode()
+        restart = {"call": call, "large_size": large_size(call), "forget": new.forget, "entries": new.entries}
+        fields["restart"] = for_lua(restart)
+    return fields
 
 
 def job_record(shown: dict[str, Any]) -> JobRecord:

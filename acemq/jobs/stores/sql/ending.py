@@ -19,7 +19,7 @@ from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_S
 from acemq.jobs.stores.sql.tables import KEPT
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome
-from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult, Progress
+from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult, Progress, Restart
 
 STRIPES = 16
 """Rows of the series for one minute, so that workers do not wait for each other."""
@@ -47,6 +47,7 @@ class Ends:
         self._results: list[Values] = []
         self._progress: list[Values] = []
         self._completed: list[Values] = []
+        self._restarts: dict[str, Restart] = {}
 
     def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
         """Count a run in the series."""
@@ -95,6 +96,9 @@ class Ends:
             "attempt": row["attempt"] - (not end.is_counted),
             "interruptions": row["interruptions"] + end.is_interruption,
         }
+        if end.restart is not None:
+            self._restarts[row["id"]] = end.restart
+            changes |= {"attempt": 0, "interruptions": 0}
         if end.view is JobView.SUSPENDED:
             changes["eligible_since"] = due
         if failure is not None or end.clears_failure:  # Otherwise the last failure stays.
@@ -159,11 +163,22 @@ class Ends:
         tx.insert_missing(tables.results, self._results)
         tx.update_each(tables.jobs, self._progress)
         self._move()
+        self._restart()
         for rows in self._pending.values():
             tx.update_each(tables.jobs, rows)
         released = [row["id"] for row, details in self._dead if row["fence"] and not _is_in_doubt(row, details)]
         tx.delete(claims.c.job_id, released, claims.c.expires_at.is_(None))
         self._count()
+
+    def _restart(self) -> None:
+        tx = self._tx
+        j = tx.tables.jobs
+        for job_id, new in self._restarts.items():
+            entries = [{"job_id": job_id, "name": name, **asdict(entry)} for name, entry in new.entries.items()]
+            tx.delete_each(tx.tables.steps, [{"job_id": job_id, "name": name} for name in new.forget])
+            tx.insert(tx.tables.steps, entries)
+            changes = {"payload": new.payload, "content_type": new.content_type, "revision": j.c.revision + 1}
+            tx.change(sa.update(j).where(j.c.id == job_id).values(changes))
 
     def _move(self) -> None:
         tx = self._tx

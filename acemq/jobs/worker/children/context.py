@@ -34,6 +34,7 @@ class ChildRun:
     has_new_attempts = False
     step_results: Mapping[str, Any] = frozendict()
     extra_seconds = 0.0
+    restarts = 0
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:
         self.call, self.arguments, self._channel = call, arguments, channel

@@ -25,17 +25,20 @@ from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
+from acemq.engine.dependencies import is_success
 from acemq.engine.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic
 from acemq.errors import FatalError, LeaseLostError, StoreError
 from acemq.jobs.formats.notes import last_progress
-from acemq.jobs.stores.signals import is_progress
+from acemq.jobs.stores.signals import ENDED, Restarts, is_progress
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
+from acemq.jobs.tasks.snooze import JobRestart
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.task import JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,
     CompletedKey,
+    DeadReason,
     EncodedResult,
     FetchedJob,
     JobOutcome,
@@ -189,7 +192,7 @@ class JobRun:
             if not self._worker.loop.is_closed():
                 self._end(await self._finish_other_work(error))
         else:
-            has_other_work = self.workflow is not None or self.cancelled is not None
+            has_other_work = self.workflow is not None or self.cancelled is not None or self._needs_workflow(result)
             self._end(await self._finish_other_work(result) if has_other_work else result)
         finally:
             if scope is not None:
@@ -259,6 +262,8 @@ class JobRun:
 
     async def _finish_other_work(self, result: object) -> object:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
+        if self.workflow is None and self._needs_workflow(result):
+            self.workflow = Workflow(self, self._worker)
         if self.workflow is not None:
             of_handler = result
             result = await self.workflow.close(result)
@@ -273,6 +278,22 @@ class JobRun:
             await self.wait_for_threads()
         # The cancellation has ended only the wait for the thread, whose work a retry would repeat.
         return Abandoned() if self.kept_lock is not None and isinstance(result, BaseException) else result
+
+    def _needs_workflow(self, result: object) -> bool:
+        """A handler that has called no step may still restart its job, or be about to end it in its past."""
+        if self.is_over or not self._is_handler_called:
+            return False
+        has_past = bool(self.first_entries) and any(name.startswith(ENDED) for name in self.first_entries or ())
+        return isinstance(result, JobRestart) or (has_past and self.is_chosen_end(result))
+
+    def is_chosen_end(self, result: object) -> bool:
+        """Whether the handler's code ends the job on purpose: it returns, rejects it, or raises a fatal error."""
+        if isinstance(result, JobOutcome) or self.task.defaults.is_saga:
+            return False
+        if is_success(result) or isinstance(result, JobRestart):
+            return True
+        outcome = self.decide(result)
+        return isinstance(outcome, Bury) and outcome.reason in (DeadReason.FATAL, DeadReason.REJECTED)
 
     def _end(self, result: object) -> None:
         if not self.is_over:
@@ -513,6 +534,10 @@ class JobRun:
     @property
     def extra_seconds(self) -> float:
         return self.limit.extra_seconds
+
+    @property
+    def restarts(self) -> int:
+        return Restarts.of(self.steps.journal.entries).count
 
     @property
     def has_new_attempts(self) -> bool:

@@ -65,6 +65,9 @@ class PlainContext(JobContext):
 
     step = _noted(JobContext.step)
     step_sync = _checked(JobContext.step_sync)
+    changed = _noted(JobContext.changed)
+    changed_sync = _checked(JobContext.changed_sync)
+    now = _noted(JobContext.now)
     sleep = _noted(JobContext.sleep)
     sleep_sync = _checked(JobContext.sleep_sync)
     wait_for = _noted(JobContext.wait_for)

@@ -5,7 +5,7 @@ from typing import Any
 from acemq.errors import StoreError
 from acemq.jobs.formats.builds import version_of
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import VERSION, as_entry
+from acemq.jobs.stores.signals import GUARDS_PAST, VERSION
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import Bury, DeadReason, EncodedResult, FetchedJob, Snooze
 from acemq.jobs.worker.settling.failures import BUSY_DELAY, describe
@@ -31,8 +31,9 @@ async def take_over(
             entries.update(await store.steps(job.job.id))
         if (version := version_of(job.headers, entries)) >= own:
             return refusal_of_version(job, task, version)
-        entries.clear()  # They lack the new record.
-        if await store.record_step(job.job, f"{VERSION}{own}", as_entry(job.job.fence)):
+        if await store.record_step(job.job, name := f"{VERSION}{own}", GUARDS_PAST):
+            if entries:
+                entries[name] = GUARDS_PAST
             return None
     except StoreError:  # A failure of the store is not a failure of the job.
         pass

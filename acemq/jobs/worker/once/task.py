@@ -46,7 +46,7 @@ class OnceTask(Task[..., Any]):
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         """A direct call has no record. A caller that brings its own session must also commit it."""
         arguments: dict[str, object] = {}
-        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
+        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock)
         first = (context,) if self.arguments.takes_context else ()
         given = signature_of(self._written).bind_partial(*first, *args, **kwargs).arguments
         arguments.update((name, value) for name, value in given.items() if name in self.arguments.names)

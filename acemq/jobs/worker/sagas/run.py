@@ -40,6 +40,7 @@ from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import Task
+from acemq.jobs.tasks.snooze import JobRestart
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.records import StepRecord
@@ -491,6 +492,8 @@ class SagaJobRun:
         await self._finish_running_steps(ends_at)
         if (wait := workflow.turns.take_snooze()) is not None:
             return _within(wait, name)
+        if isinstance(result, JobRestart):
+            return FatalError("JobRestart is for workflows, as a saga could no longer undo its steps; use @jobs.task")
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
             await workflow.check_records_are_known()
             return (None if isinstance(result, Ack) else result,)

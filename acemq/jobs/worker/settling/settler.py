@@ -13,7 +13,7 @@ from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.shared_calls import MAX_SHARED_CHARACTERS
 from acemq.jobs.tasks.store_calls import Outage
-from acemq.jobs.values import Bury, JobOutcome, JobState, Succeed
+from acemq.jobs.values import Bury, JobOutcome, JobState, Snooze, Succeed
 from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
@@ -60,8 +60,10 @@ class JobSettler:
         for count, ended in enumerate(batch, 1):
             if (result := ended.run.result) is not None:
                 size += len(result.value.payload)
-                if size >= MAX_SHARED_CHARACTERS:
-                    return batch[:count]
+            elif isinstance(ended.outcome, Snooze) and ended.outcome.restart is not None:
+                size += len(ended.outcome.restart.payload)
+            if size >= MAX_SHARED_CHARACTERS:
+                return batch[:count]
         return batch
 
     async def _settle(self, batch: Sequence[Ended]) -> None:

@@ -44,7 +44,7 @@ class AwaitedJobs:
         wait = request.name
         handles: list[JobHandle] = with_handles(list(request.jobs or ()), worker.runtime)
         self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
-        self._signal = wake_signal(wait)
+        self._signal = wake_signal(wait, journal.entries)
         self._returns_exceptions = request.returns_exceptions
         self._wakes = 0
         self.end: WaitEnd | None = None
@@ -117,7 +117,7 @@ class AwaitedJobs:
     async def ask_for_wake(self) -> str:
         """Store the job that will wake this one, unless it exists. Returns the name of its signal."""
         parent = self._run.job
-        job_id = wake_job_id(parent.job.id, parent.created_at, self._wait, self._wakes)
+        job_id = wake_job_id(parent.job.id, parent.created_at, self._signal, self._wakes)
         if parent.is_requeued and (earlier := await self._get(job_id)) and earlier.state is not JobState.PENDING:
             # It has run while this job was dead, and its id is used up. Its signal starts a run that asks for the next.
             await self._journal.ask(lambda store: _send_wake(store, parent.job.id, self._signal, self._wakes))

@@ -16,6 +16,8 @@ class Names:
         self._entries = entries
         self._calls = Counter[str]()
         self._taken: set[str] = set()
+        self.changes: set[str] = set()
+        """The steps of `job.changed`, also those without a record."""
         self._not_reached: list[str] | None = None
         """The last answer. Each record that the run adds is of a name to which it has come."""
 
@@ -27,6 +29,11 @@ class Names:
         self._taken.add(name)
         self._calls[name] += 1
         return self._calls[name] - 1
+
+    def take_change(self, step: str) -> None:
+        if step in self.changes:
+            raise FatalError(f"{step!r} occurs twice in this run; keep its answer, or in a loop, add the item's id")
+        self.changes.add(step)
 
     def free(self, name: str) -> None:
         self._taken.discard(name)
@@ -58,5 +65,5 @@ class Names:
         if len(self._entries) > room and len(self.not_reached()) > room:
             raise FatalError(
                 f"{what}: a job has at most {MAX_STEPS_PER_JOB:,} steps and waits; "
-                "split it into jobs, or poll by returning JobSnooze"
+                "let a loop return JobRestart(task.call(…)), or poll by returning JobSnooze"
             )

@@ -59,7 +59,7 @@ class HandlerReplay:
             if note.kind in ("called", "seen", "failed") and note.number > excused.get(note.name, 0)
         }
         self._noted = set(self._expected)
-        waits = begun_waits(journal.entries)
+        self.waits = waits = begun_waits(journal.entries)
         recorded = {BEGAN + name_of_wait(key) for key, wait in waits.items() if wait.saga_step == journal.saga_step}
         recorded.update(note.name for note in notes if note.kind == "retry")
         self._suspensions = frozenset(recorded)
@@ -86,6 +86,9 @@ class HandlerReplay:
     @property
     def next_note(self) -> Note | None:
         return next(iter(self._expected.values()), None)
+
+    def lacks(self, name: str) -> bool:
+        return name in self._unreached
 
     def missing(self) -> list[str]:
         """Return the names of the records to which the run has not come."""

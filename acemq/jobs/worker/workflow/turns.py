@@ -3,12 +3,13 @@
 A call blocks here before its step begins, before it gets an outcome, and in a wait. In each turn, the first of these
 things happens that is possible:
 
-1. If the replay is complete, the journal is flushed, and the new steps begin.
+1. If the replay is complete, the journal is flushed, and the new steps begin, unless one is in the job's past.
 2. An outcome is handed over.
-3. A recorded timer fires.
-4. If the replay is not complete, the run waits for its missing calls.
-5. The wait that was due first ends.
-6. If no step runs, the handler is left, and the job is suspended.
+3. A call of `job.changed` goes on, if no other branch can come to further records.
+4. A recorded timer fires.
+5. If the replay is not complete, the run waits for its missing calls.
+6. The wait that was due first ends.
+7. If no step runs, the handler is left, and the job is suspended.
 """
 
 import asyncio
@@ -25,6 +26,8 @@ from msgspec.structs import replace
 from acemq.core.clock import Timer
 from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.formats.notes import WaitEnd
+from acemq.jobs.formats.stalls import END
+from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.failures import GivenUp
@@ -40,6 +43,7 @@ from acemq.jobs.worker.workflow.branches import (
 )
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
+from acemq.jobs.worker.workflow.past import ChangedPastError, Past
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
 from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
@@ -73,6 +77,7 @@ class BranchTurns:
         self._starting: dict[_Caller, None] = {}
         self._finished: dict[_Caller, None] = {}
         self._waiting: dict[_Caller, Wait] = {}
+        self._asking: dict[_Caller, None] = {}
         self._driver: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
         self._still_seconds = 0.0
@@ -95,6 +100,8 @@ class BranchTurns:
         self._suspension: Suspension | None = None
         self._wait_in_timeout: Wait | None = None
         self._has_branched = False
+        self._past: Past | None = None
+        self._has_ended_wait = False
 
     # For steps and waits
 
@@ -105,6 +112,19 @@ class BranchTurns:
             is_saga = self._run.task.defaults.is_saga
             self._replay = HandlerReplay(self._journal, self.timers, self._worker.loop.time, is_saga=is_saga)
         return self._replay
+
+    @property
+    def past(self) -> Past:
+        if self._past is None:
+            reader = RecordReader(self._worker.runtime.codecs)
+            self._past = Past(self._journal.entries, self.replay, self._run.task.defaults.version, reader)
+        return self._past
+
+    def error_of_past(self, step: str = END) -> ChangedPastError | None:
+        return None if self._run.task.defaults.is_saga else self.past.error_for(step)
+
+    def _error_of_new_steps(self) -> ChangedPastError | None:
+        return next(filter(None, (self.error_of_past(each.call.name) for each in self._starting)), None)
 
     @property
     def has_begun(self) -> bool:
@@ -148,15 +168,28 @@ class BranchTurns:
             self.retry_first(errors)
         if self.is_retrying:
             return
-        if (branches := self._run.branches) is not None and any(branches.others()):
-            self._has_branched = True
-            branches.on_end = self._changed.set
+        self._note_branches()
+        self.past.reach(call.name, has_branched=self._has_branched)
         is_ordered = self._has_branched or bool(self.failures) or call.follows_timeout
         if self.replay.may_have_suspended_at(call):
             self._waits.restore_progress()
         self.replay.add_call(call, needs_note=is_new and is_ordered)
         self.failures.add_call(call)
         self._wake()
+
+    def _note_branches(self) -> None:
+        if (branches := self._run.branches) is not None and any(branches.others()):
+            self._has_branched = True
+            branches.on_end = self._changed.set
+
+    async def has_records_ahead(self, call: WorkflowCall) -> bool:
+        """Whether an earlier run has come further than this call. The other branches first come to their records."""
+        self.check_open()
+        self._note_branches()
+        if self._has_branched and not self.replay.is_complete:
+            await self._block(self._asking, call, None)
+        # After a wait that this run has ended, a missing record is one that a deploy has removed.
+        return self.past.latest_wait is not None or (bool(self.replay.missing()) and not self._has_ended_wait)
 
     def retry_first(self, errors: Sequence[Exception]) -> None:
         """A call is about to make these errors final. If one of them has a retry left, end the run with it instead."""
@@ -171,7 +204,8 @@ class BranchTurns:
     async def for_start(self, call: WorkflowCall) -> None:
         """Return when a step without a record may begin."""
         self.check_open()
-        if self.fault is not None or self._has_branched or not self.replay.is_complete:
+        is_held = self.fault is not None or self._has_branched or not self.replay.is_complete
+        if is_held or self.error_of_past(call.name):
             await self._block(self._starting, call, None)
         else:
             await self._journal.flush()
@@ -253,7 +287,8 @@ class BranchTurns:
 
     @property
     def _has_work(self) -> bool:
-        return bool(self._starting or self._finished or self._waiting or self.timers.held()) and not self._is_leaving
+        has_callers = self._starting or self._finished or self._waiting or self._asking
+        return bool(has_callers or self.timers.held()) and not self._is_leaving
 
     def _start_driver(self) -> None:
         self._changed.set()
@@ -293,18 +328,20 @@ class BranchTurns:
                 self._leave()
         elif not self._journal.is_read:
             await self._journal.read()
-        elif self._starting and self.replay.is_complete:
+        elif self._starting and self.replay.is_complete and not self._error_of_new_steps():
             starting = list(self._starting)
             await self._journal.flush()
             for caller in starting:
                 _resume(caller)
         elif due := next((each for each in self._finished if self.replay.is_due(each.call)), None):
             await self._hand_over(due)
+        elif self._asking:
+            await self._answer_at_rest()
         elif record := self.timers.first_before(self.replay.next_note):
             await self._replay_timer(record)
         elif self.timers.held():
             await self._release_timers()
-        elif self._finished or not self.replay.is_complete:
+        elif self._starting or self._finished or not self.replay.is_complete:
             await self._await_missing_calls()
         else:
             await self._end_wait_or_suspend()
@@ -316,6 +353,11 @@ class BranchTurns:
             if (branch := caller.call.branch) is not None:
                 await asyncio.wait([caller.future])
                 await branch.until_end_is_seen()
+
+    async def _answer_at_rest(self) -> None:
+        if self.replay.is_complete or await self._is_at_rest():
+            for caller in self._asking:
+                _resume(caller)
 
     async def _replay_timer(self, record: RecordedTimers) -> None:
         timers = self.timers
@@ -358,6 +400,8 @@ class BranchTurns:
             self._journal.forget_path()
             self.snooze = await self._waits.prepare_suspension(renamed)
             self._leave()
+        elif error := self._error_of_new_steps():
+            raise error
         elif not self.replay.is_lenient:
             await pass_unknown_records(self._run, self._worker, self._journal, self.replay)
         elif (note := self.replay.next_note) is not None:
@@ -369,6 +413,7 @@ class BranchTurns:
         if self._changed.is_set():
             return
         if due is not None:
+            self._has_ended_wait |= bool(due.wait.key)
             await self._hand_over(callers[due.wait], due.end)
         elif self.running:
             await self._pause(self._worker.clock.call_later, LOOK_SECONDS)
@@ -450,7 +495,8 @@ class BranchTurns:
         return Suspended(f"job {self._journal.job.id} {self.snooze.note if self.snooze else 'cannot go on'}")
 
     def _blocked(self) -> list[_Caller]:
-        return [caller for caller in (*self._starting, *self._finished, *self._waiting) if not caller.future.done()]
+        callers = (*self._starting, *self._finished, *self._waiting, *self._asking)
+        return [caller for caller in callers if not caller.future.done()]
 
     def _raise_in_all(self, error: BaseException) -> None:
         for caller in self._blocked():

@@ -106,6 +106,21 @@ do
     Job.pend(job, due_at, 'retrying')
   end
 
+  local function restart(job, new)
+    local recorded = index['steps:' .. job.id]
+    for _, name in ipairs(new.forget) do
+      for _, entry in ipairs(recorded:after(name .. '\0', -1, name .. '\1')) do
+        recorded:remove(entry)
+      end
+    end
+    for name, result in pairs(new.entries) do
+      recorded:add(name .. '\0' .. pack(result)) -- `add_step` would still see the entry that was just removed.
+    end
+    job.attempt, job.interruptions, job.has_steps = 0, 0, true
+    job.revision, job.large_size = job.revision + 1, new.large_size
+    Calls:put(job.id, new.call)
+  end
+
   function outcomes.Snooze(job, snooze)
     local due_at = now + snooze.delay
     for _, name in ipairs(snooze.unless) do
@@ -126,6 +141,9 @@ do
       Job.note_failure(job, snooze.reason, snooze.failure)
     end
     job.attempt = job.attempt - 1
+    if snooze.restart then
+      restart(job, snooze.restart)
+    end
     Job.pend(job, due_at, 'busy')
   end
 
