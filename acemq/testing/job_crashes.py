@@ -1,4 +1,4 @@
-"""Simulated crashes of jobs: before a direct send, before the record of each step, the first restart and the success."""
+"""Simulated crashes of jobs: before a direct send, and before the record of a step, restart or success."""
 
 from typing import Any, cast
 

@@ -22,6 +22,7 @@ from acemq.engine.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnosti
 from acemq.engine.telemetry.diagnostics import Level
 from acemq.errors import (
     EncodeError,
+    FatalError,
     HandlerTimeoutError,
     JobStoppedError,
     UnreadableResultError,
@@ -39,8 +40,8 @@ from acemq.jobs.tasks.context import within_step
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.task import Task
 from acemq.jobs.tasks.snooze import JobRestart
+from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.records import StepRecord
