@@ -411,9 +411,9 @@ class JobContext:
     ) -> list[Any]:
         """Suspend the job until these jobs have ended, at most 10,000. Return their results in the same order.
 
-        The result is `None` for a task without `keep_result`. If any job is dead, the call raises `JobFailedError` for
-        the first of them, once all have ended. With `return_exceptions=True`, the list has that error in the place of
-        each dead job instead.
+        A job that a step has enqueued needs no `keep_result`. Without that option, the result is `None` if it cannot be
+        stored, or if the job uses `finish_in`. If any job is dead, the call raises `JobFailedError` for the first of
+        them, once all have ended. With `return_exceptions=True`, the list has that error in the place of each dead job.
 
         After `timeout`, it raises `WaitTimeoutError`. The other jobs continue after that timeout, and also if this job
         is cancelled without `children=True`.
@@ -525,6 +525,10 @@ async def _true() -> bool:
 
 def _true_sync() -> bool:
     return True
+
+
+def is_in_step() -> bool:
+    return _CURRENT_STEP.get() is not None
 
 
 def _wait(name: str, limit: Duration | None) -> WaitRequest:

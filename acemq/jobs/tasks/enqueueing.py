@@ -29,12 +29,12 @@ from acemq.errors import (
     StoreUnavailableError,
     UnknownTaskError,
 )
-from acemq.jobs.formats.headers import check_headers
+from acemq.jobs.formats.headers import CHILD_HEADER, check_headers
 from acemq.jobs.formats.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
-from acemq.jobs.tasks.context import CURRENT_JOB, run_of
+from acemq.jobs.tasks.context import CURRENT_JOB, is_in_step, run_of
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.runtime import JobRuntime
@@ -296,6 +296,8 @@ class Enqueuer:
         headers = self._telemetry.headers()
         if self._context is not None:
             headers = {**check_headers("the result of context=", self._context()), **headers}
+        if is_in_step():
+            headers = {**headers, CHILD_HEADER: "1"}
         if any(call.options.after for call in calls):
             jobs = jobs_of_graph(calls, headers)
         else:

@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Any, Concatenate, Protocol, cast, overload
 
 import msgspec
@@ -29,7 +29,7 @@ from acemq.errors import (
     JobRefusedError,
     TaskDefinitionError,
 )
-from acemq.jobs.formats.headers import REDACT_HEADER, VERSION_HEADER, check_headers, option_headers
+from acemq.jobs.formats.headers import CHILD_HEADER, REDACT_HEADER, VERSION_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
     BATCH_LIMIT,
     CREATED_BY_LIMIT,
@@ -523,6 +523,32 @@ class Task[**P, R](ConfiguredTask[P, R]):
         self.result_codec.check(encoded, what)
         return KeptResult(encoded, self.defaults.keep_result)
 
+    def keep_of(self, job: FetchedJob) -> timedelta | None:
+        """Return how long a job keeps its result. That of a child is deleted with the job."""
+        return self.defaults.keep_result or (LONGEST_DELAY if CHILD_HEADER in job.headers else None)
+
+    def kept_by(self, job: FetchedJob, value: object) -> KeptResult | None:
+        """`kept`, also for a child without `keep_result`. Its parent may not need the result, so nothing fails."""
+        if self.result_codec is not None or value is None or (keep := self.keep_of(job)) is None:
+            return self.kept(value)
+        what = f"the result of task {self.name!r}"
+        try:
+            encoded = self.codec_of_result.encode(value, what, most=self._enqueuer.runtime.max_result)
+            self.codec_of_result.decode(encoded, what)
+        except Exception:  # A class may raise anything while it is encoded.
+            _warn_of_lost_result(self.name)
+            return None
+        return KeptResult(encoded, keep)
+
+    @cached_property
+    def codec_of_result(self) -> ResultCodec:
+        """`result_codec`, or for a task without `keep_result`, the codec of what its jobs keep for their parents."""
+        codecs = self._enqueuer.runtime.codecs
+        try:
+            return self.result_codec or ResultCodec(result_type(self._function), codecs)
+        except HandlerTypeError:
+            return ResultCodec(Any, codecs)
+
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         function: Callable[..., R] = self._function
         if self.arguments.dependencies is not None:
@@ -563,6 +589,15 @@ class Register(Protocol):
     def __call__[**P, R](self, function: Callable[Concatenate[JobContext, P], R], /) -> Task[P, R]: ...
     @overload
     def __call__[**P, R](self, function: Callable[P, R], /) -> Task[P, R]: ...
+
+
+@cache
+def _warn_of_lost_result(task: str) -> None:
+    logging.getLogger("acemq").warning(
+        "a result of task %r cannot be stored, so its workflow gets None; return nothing if no workflow reads it, or "
+        "give the task keep_result=, which fails such a job with the reason",
+        task,
+    )
 
 
 def _advice_on_options(unknown: Iterable[str]) -> str:

@@ -50,7 +50,7 @@ class DependencyResults(Mapping[str, Any]):
             )
         kept = self._kept[job_id]
         task = self._runtime.tasks.get(kept.task)
-        codec = (task and task.result_codec) or ResultCodec(Any, self._runtime.codecs)
+        codec = (task and task.codec_of_result) or ResultCodec(Any, self._runtime.codecs)
         return codec.decode(kept.value, f"the result of job {job_id}")
 
     def check(self) -> None:

@@ -79,7 +79,7 @@ class ClaimOfJob:
         return await store.claim(job.task, key, job.job)
 
     async def _share_result_of(self, other: str) -> None:
-        keep = self._task.defaults.keep_result
+        keep = self._task.keep_of(self._job)
         if keep is not None and (found := await self._worker.store.results([other])):
             self.shared_result = KeptResult(found[other].value, keep)
 

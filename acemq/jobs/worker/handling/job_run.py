@@ -236,7 +236,7 @@ class JobRun:
         result = await call.start()
         if self.own_end.session is not None:
             self.own_end.check_not_dropped(result)
-        if task.result_codec is not None:
+        if task.keep_of(self.job) is not None:
             self._keep(result)
         return result
 
@@ -258,7 +258,7 @@ class JobRun:
         if isinstance(self.own_end.transaction, TaskRecord):
             return  # The result is committed, and its rows may have expired since.
         if not (isinstance(result, Ack | BaseException | JobOutcome) or self.is_suspended):
-            self.result = self.task.kept(result)
+            self.result = self.task.kept_by(self.job, result)
 
     async def _finish_other_work(self, result: object) -> object:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""

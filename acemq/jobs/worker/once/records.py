@@ -147,7 +147,7 @@ class TaskRecord(Record):
     def write(self, result: object, within: Any) -> None:
         run = self.run
         run.check_return(result)
-        kept = None if isinstance(result, Ack) else run.task.kept(result)
+        kept = None if isinstance(result, Ack) else run.task.kept_by(run.job, result)
         done = Succeed(job=run.job.job, completed=run.completed, result=kept, progress=run.progress)
         with run.own_end.writing():
             if not cast("TransactionalJobWriter", self.worker.store).finish_in_sync(within, done):

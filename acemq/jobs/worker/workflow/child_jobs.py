@@ -153,7 +153,7 @@ class AwaitedJobs:
         if (entry := self._journal.entries[CHILD_RESULT + handle.id]) == NO_RESULT:
             return None
         task = self._worker.runtime.tasks.get(handle.task)
-        codec = (task and task.result_codec) or ResultCodec(Any, self._worker.runtime.codecs)
+        codec = (task and task.codec_of_result) or ResultCodec(Any, self._worker.runtime.codecs)
         return codec.decode(entry, f"the result of job {handle.id}")
 
 
