@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.jobs import JobContext, Rate
+from acemq import RetryPolicy
+from acemq.jobs import Dedupe, JobContext, Rate, Until
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.schedules import schedule_findings
 from acemq.ops.base.sources import Sources
@@ -41,7 +42,7 @@ async def test_a_suspended_job_says_what_it_waits_for_and_needs_no_attention(job
     shown, job = await said("show", handle.id), await handle.get()
     explained = " ".join(each.detail for each in (await explain(Sources(jobs=jobs), handle.id)).events)
 
-    assert "suspended" in await said("ls")
+    assert "suspended for approval" in await said("ls")
     assert "note waits for signal 'approval'" in shown
     assert "group acme" in shown
     assert "timeline 1 wait open" in shown
@@ -78,6 +79,24 @@ async def test_a_signal_is_checked_and_audited_and_counts_once(jobs):
     assert audit == [("amy", "signal", "approval"), ("bob", "signal", "aproval")]
     late = await run(*good)
     assert (late.code, "has succeeded already" in late.err) == (1, True)
+
+
+async def test_a_signal_by_key_is_kept_for_a_job_that_has_failed(jobs):
+    @jobs.task("order", keep_result=60, retry=RetryPolicy.none())
+    async def order(job: JobContext) -> int:
+        if job.fence == 1:
+            raise ConnectionError
+        return await job.wait_for("paid", int)
+
+    handle = await order.options(dedupe=Dedupe("o-7", until=Until.DONE)).enqueue()
+    await jobs.run("default", until_idle=True)
+    without_id = await run("signal", "o-7", "paid", "49", "--task", "order")
+    assert (without_id.code, "needs --id" in without_id.err) == (2, True)
+    assert (await run("signal", "o-8", "paid", "49", "--task", "order", "--id", "a")).code == 1
+    assert f"job {handle.id} is dead" in await said("signal", "o-7", "paid", "49", "--task", "order", "--id", "a")
+    await jobs.dead.requeue(handle.id, by="amy")
+    await jobs.run("default", until_idle=True)
+    assert await handle.result() == 49
 
 
 async def test_held_groups_are_shown_with_the_end_of_their_hold_and_need_no_attention(jobs):

@@ -87,12 +87,15 @@ def list_jobs(
     start = None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
     position = found.next and f"{found.next.at.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ},{found.next.id}"
-    output.json_items("jobs", found.rows, more=position is not None, next=position, looked_at=found.looked_at)
+    suspended = [job.id for job in found.rows if job.view is JobView.SUSPENDED]
+    signals = store.run(lambda jobs: ops.signals_awaited_by(jobs, suspended)) if suspended else {}
+    more = position is not None
+    output.json_items("jobs", found.rows, more=more, next=position, looked_at=found.looked_at, signals=signals)
     if found.rows:
         due = ("DUE",) if place is Place.ACTIVE else ()
         output.table(
             ("ID", "TASK", "QUEUE", "STATE", *due, "ATTEMPT", "ARGUMENTS", "LAST ERROR"),
-            [_row(job, is_whole=output.wide) for job in found.rows],
+            [_row(job, signals.get(job.id, ()), is_whole=output.wide) for job in found.rows],
             right=("ATTEMPT",),
             one_line_each=True,
         )
@@ -115,13 +118,14 @@ def list_jobs(
         output.unbroken(f"--after {position}")
 
 
-def _row(job: JobRecord, *, is_whole: bool) -> tuple[object, ...]:
+def _row(job: JobRecord, signals: tuple[str, ...], *, is_whole: bool) -> tuple[object, ...]:
     text = arguments_text(job)
     error = error_line(job.error_type, job.last_error)
     shown = text if is_whole or len(text) <= LISTED_CHARACTERS else f"{text[: LISTED_CHARACTERS - 1]}…"
     due_at = None if job.view is JobView.SUSPENDED else job.due_at  # Without a timeout, it is due in ten years.
     due = () if job.finished_at else (due_at,)
-    return job.id, job.task, job.queue, state_of(job), *due, job.attempt, shown, error
+    state = f"{state_of(job)} for {', '.join(signals)}" if signals else state_of(job)
+    return job.id, job.task, job.queue, state, *due, job.attempt, shown, error
 
 
 def _cursor(position: str) -> Cursor:

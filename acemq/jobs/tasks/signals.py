@@ -72,6 +72,10 @@ def open_waits(steps: Entries) -> list[JobWait]:
     return sorted(waits, key=lambda each: (each.since, each.name))
 
 
+def awaited_signals(steps: Entries) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(name for wait in open_waits(steps) for name in wait.signal_names))
+
+
 def taken_signals(entries: Entries) -> set[str]:
     """Return the entries of the signals that are recorded as the end of a wait."""
     waits = (name.removeprefix(ENDED) for name in entries if name.startswith(ENDED))

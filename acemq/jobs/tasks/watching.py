@@ -8,8 +8,9 @@ import msgspec
 from acemq.jobs.formats.notes import last_progress, latest_progress, name_of_wait
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import begun_waits, is_open
-from acemq.jobs.values import JobRecord, JobState, Progress
+from acemq.jobs.values import JobRecord, JobState, JobView, Progress
 lazy from acemq.jobs.tasks.child_counts import ChildCounter
+lazy from acemq.jobs.tasks.signals import awaited_signals
 
 type _Read = Callable[[JobStore], Awaitable[JobUpdate | None]]
 
@@ -28,6 +29,8 @@ class JobUpdate(msgspec.Struct, frozen=True):
     """The number of awaited jobs that have succeeded."""
     dead: int = 0
     total: int = 0
+    signals: tuple[str, ...] = ()
+    """The names of the signals for which it is suspended."""
 
 
 class JobWatch(AsyncGenerator[JobUpdate]):
@@ -45,6 +48,7 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         self._before_wait: Progress | None = None
         self._counters: list[ChildCounter] = []
         self._is_waiting = False
+        self._signals: tuple[str, ...] = ()
 
     async def asend(self, value: None) -> JobUpdate:
         if self._is_over:
@@ -72,7 +76,7 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         progress = latest_progress(job, self._before_wait) or Progress()
         if job.state is JobState.SUCCEEDED and progress.percent not in (None, 100):
             progress = Progress(100)
-        update = JobUpdate(job.state, progress.percent, progress.note, done, dead, total)
+        update = JobUpdate(job.state, progress.percent, progress.note, done, dead, total, self._signals)
         return None if update == self._last else update
 
     async def _read_records(self, job: JobRecord, store: JobStore) -> None:
@@ -82,5 +86,6 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         keys = opened or sorted(waits, key=lambda key: (waits[key].position or 0, key))[-1:]
         self._counters = [ChildCounter(job, entries, name_of_wait(key), waits[key].jobs or 0) for key in keys]
         self._is_waiting = bool(opened) and job.finished_at is None
+        self._signals = awaited_signals(entries) if job.view is JobView.SUSPENDED else ()
         self._before_wait = last_progress(entries)
         self._run = job.fence, job.state

@@ -38,7 +38,7 @@ from acemq.jobs.limits import KEY_LIMIT, check_job_name, check_span, check_text
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.tasks.cancels import CHILDREN_FIRST
 from acemq.jobs.tasks.key_signals import receiver_of
-from acemq.jobs.tasks.signals import names_of_signals, unread_after_success
+from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.values.costs import cost_of, own_group_rate
 from acemq.jobs.values.lag import Lag, lag_of
@@ -211,6 +211,12 @@ async def describe_cancelled(jobs: Jobs, job_id: str) -> str:
         f"The job is cancelled after {counted(done, 'step')}. No further step runs, not even one in `finally`; "
         "if its task has no on_death=, check what needs a cleanup."
     )
+
+
+async def signals_awaited_by(jobs: Jobs, ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    """Return the names of the signals for which each of these jobs waits."""
+    store = await opened_store(jobs)
+    return {job_id: awaited_signals(await store.steps(job_id)) for job_id in ids}
 
 
 async def receiver_by_key(jobs: Jobs, task: str, key: str, name: str) -> str:

@@ -116,3 +116,17 @@ def test_a_program_without_an_event_loop_gets_each_update():
         assert next(updates).state == "pending"
         plain.cancel(handle.id, by="amy")
         assert [each.state for each in updates] == ["dead"]
+
+
+async def test_an_update_names_the_signals_for_which_the_job_is_suspended(world, jobs, start):
+    async def handler(job: JobContext):
+        await job.wait_for_any("decision", {"approved": None, "withdrawn": None})
+        await job.sleep("cool-off", DAY)
+
+    handle = await start(handler)
+    await world.advance(1)
+    async with aclosing(handle.watch()) as updates:
+        assert (await anext(updates)).signals == ("approved", "withdrawn")
+        await jobs.signal(handle.id, "approved")
+        await world.advance(1)
+        assert (await anext(updates)).signals == ()
