@@ -48,9 +48,9 @@ class JobsHarness:
     `dead` still show the deleted jobs, unless you give `store`.
 
     With `crashes`, a job meets a simulated crash before its first direct send, enqueue or signal, before the record of
-    each step, and before that of its success. It then runs again, and uses no attempt. A task with one attempt and
-    without `retry_after_crash` meets none. Leaving the block raises `AssertionError` if work has succeeded and its
-    repeat has failed, or if a replay has left out the lost step.
+    each step, and before those of its first restart and its success. It then runs again, and uses no attempt. A task
+    with one attempt and without `retry_after_crash` meets none. Leaving the block raises `AssertionError` if work has
+    succeeded and its repeat has failed, or if a replay has left out the lost step.
     """
 
     def __init__(

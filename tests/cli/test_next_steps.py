@@ -599,6 +599,32 @@ async def test_a_job_whose_wait_was_renamed_is_cancelled(operator, shop):
 
 
 @follows("job store", "stalled")
+async def test_a_new_step_in_the_past_of_a_job_is_allowed(operator, shop):
+    async def approve(job: JobContext) -> None:
+        if has_fee:
+            await job.step("the fee", shop.done.append, "fee")
+        await job.sleep("trial", 0)
+        await job.step("ask", int)
+        await job.wait_for("approval", None)
+
+    async def is_suspended():
+        return (await process.jobs.get(handle.id)).view == "suspended"
+
+    has_fee = False
+    shop.has(lambda process: process.jobs.task("approve", retry_after_crash=True)(approve))
+    process = await shop.start()
+    handle = await process.parts[0].enqueue()
+    await until_async(is_suspended)
+    has_fee = True
+    await process.jobs.signal(handle.id, "approval")
+    await operator.notices()
+    await operator.follows("jobs show")
+    operator.repairs("the new step 'the fee'", "job.changed")
+    await operator.follows("jobs signal")
+    await operator.sees_it_end(done=["fee"])
+
+
+@follows("job store", "stalled")
 async def test_a_build_that_reads_a_job_is_deployed(operator, shop):
     async def newer(number: str) -> None:
         shop.done.append(number)

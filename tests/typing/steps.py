@@ -1,11 +1,12 @@
 """Steps, tasks and sagas under `once`: what both checkers accept, and what they refuse. Never run."""
 
+from datetime import datetime
 from typing import assert_type
 
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import Depends, RetryPolicy, Saga, UnitOfWork
-from acemq.jobs import JobContext
+from acemq.jobs import JobContext, JobRestart
 from tests.typing.handlers import app, get_session, jobs
 
 
@@ -37,3 +38,14 @@ async def refused(job: JobContext) -> None:
     await jobs.task("debit")(debit).enqueue(1)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     Saga("transfer", str).step("credit", credit).undo(refund)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     app.consume("accounts", str)(debit)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
+
+
+@jobs.task("subscription")
+async def subscription(job: JobContext, month: int) -> JobRestart:
+    assert_type(await job.changed("fee"), bool)
+    assert_type(job.changed_sync("fee"), bool)
+    assert_type(await job.now("now"), datetime)
+    assert_type(job.now_sync("now"), datetime)
+    JobRestart(subscription.call("next"))  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    JobRestart(subscription)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    return JobRestart(subscription.call(month + 1))

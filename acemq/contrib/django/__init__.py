@@ -24,6 +24,7 @@ lazy from acemq.contrib.django.calls import (
     enqueue_many,
     get_job,
     remove_schedule,
+    restart,
     save_schedule,
     signal_job,
 )
@@ -47,6 +48,7 @@ __all__ = [
     "get_jobs",
     "publish_on_commit",
     "remove_schedule",
+    "restart",
     "save_schedule",
     "schedule",
     "signal_job",

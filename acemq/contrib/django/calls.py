@@ -11,7 +11,18 @@ from acemq.contrib.django.declaring import checked_task, default_zone
 from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task, project_with
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, JobRefusedError, UnknownScheduleError
-from acemq.jobs import Call, CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
+from acemq.jobs import (
+    Call,
+    CancelResult,
+    ConfiguredTask,
+    JobHandle,
+    JobRecord,
+    JobRestart,
+    Jobs,
+    Misfire,
+    Overlap,
+    ScheduleRecord,
+)
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.limits import check_id
 from acemq.jobs.tasks.enqueueing import checked_calls
@@ -125,6 +136,13 @@ def save_schedule(
         call = configured.call(*arguments)
     options.setdefault("zone", default_zone())
     return project.change(lambda jobs: jobs.schedules.save(name, cron, call, by=by, **options))
+
+
+def restart(task: object, /, *args: object, **kwargs: object) -> JobRestart:
+    """Make the `JobRestart` of a task of `django.tasks`, whose own `call` would run it: `return restart(task, …)`."""
+    checked = checked_task(task, "JobRestart(task.call(…))")
+    configured, arguments = project_of(checked.backend).declared.call_of(checked, args, kwargs)
+    return JobRestart(configured.call(*arguments))
 
 
 def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BACKEND) -> bool:

@@ -28,6 +28,7 @@ from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
 from acemq.jobs.tasks.once import once_of
+from acemq.jobs.tasks.results import declares_restart
 from acemq.jobs.tasks.task import warn_of_steps_in_process
 lazy from acemq.contrib.django.project import Project
 
@@ -134,6 +135,7 @@ class DeclaredTasks:
         if job_task.defaults.process:
             warn_of_steps_in_process(name, task.func)
         call.job_task = job_task
+        job_task.declares_restart = declares_restart(task.func)
         if job_task.result_codec is not None:
             runtime_of(project.jobs).omits_none.update((name, *job_task.defaults.aliases))
         signature = signature_of(task.func, follow_wrapped=once is not None)

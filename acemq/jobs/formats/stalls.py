@@ -10,16 +10,17 @@ STALLED = "has recorded the wait"
 END = "return"
 """Stands for the end of the job, in place of the name of a step."""
 
-_PERMISSION = re.compile(rf'send the signal {re.escape(ALLOW)} with the value (".*")$')
+_PERMISSION = re.compile(rf'signal {re.escape(ALLOW)} with (".*")[^"]*$')
 
 
 def describe_changed_past(wait: str, step: str) -> str:
-    what = "end the job" if step == END else f"run the new step {step!r}"
+    """The overview shows only its beginning, so that has the step and all ways out."""
+    what = "end" if step == END else f"run the new step {step!r}"
+    value = json.dumps(step, ensure_ascii=False)
     return (
-        f"{STALLED} {wait!r} as finished, but its code would now {what} before that; "
-        "put the change under `if await job.changed(…)`, or deploy the old code without lowering version=. "
-        "A value that decides the path belongs in a step. "
-        f"To permit it for this job, send the signal {ALLOW} with the value {json.dumps(step, ensure_ascii=False)}"
+        f"{STALLED} {wait!r} as finished, but would now {what} before it; "
+        f"deploy job.changed(…) or the old code, or signal {ALLOW} with {value} to permit that. "
+        "Never lower version=, and read each value that decides the path in a step"
     )
 
 

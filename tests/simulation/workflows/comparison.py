@@ -16,6 +16,7 @@ from tests.jobs.workflows.kills import open_world
 from tests.simulation.workflows.one_run import OneRun
 from tests.simulation.workflows.program import Drawing, Program
 from tests.simulation.workflows.transactions import Transactions
+from tests.simulation.workflows.years import check_years
 
 WEEK = timedelta(days=7)
 REPAIRS = ("before a repair", "left by a repair")
@@ -91,7 +92,7 @@ async def with_replays(drawing, world, kind, transactions):
         await world.advance(at - world.clock.monotonic())
         with suppress(NotWaitingError):
             for _ in range(2):
-                await jobs.signal(handle.id, name, number)
+                await jobs.signal(handle.id, name, number, id=str(number))
     if kind in REPAIRS:
         assert (await world.run(handle, WEEK)).reason == "fatal"
         is_repaired = True
@@ -136,6 +137,7 @@ class DrawnWorkflows:
         logging.disable()  # Each kill would be logged.
         try:
             asyncio.run(check(seed))
+            asyncio.run(check_years(seed))
             if seed % 5 == 1:
                 asyncio.run(check(seed, kind=REPAIRS[seed % 2]))
             if seed % 5 == 0:

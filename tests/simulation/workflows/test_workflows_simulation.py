@@ -6,6 +6,7 @@ from tests.jobs.databases import DATABASES, new_database
 from tests.simulation.quotes import missing_quotes
 from tests.simulation.workflows import transactions
 from tests.simulation.workflows.comparison import REPAIRS, check
+from tests.simulation.workflows.years import check_years
 
 
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.full) for each in range(4, 100))])
@@ -40,3 +41,8 @@ def test_the_manual_promises_that():
 @pytest.mark.parametrize("seed", range(25))
 async def test_a_repeated_step_changes_nothing_else_of_a_drawn_workflow(seed, kind):
     await check(seed, kind=kind)
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(each, marks=pytest.mark.full) for each in range(1, 20))])
+async def test_a_drawn_subscription_outlives_its_restarts_and_deploys(seed):
+    await check_years(seed)

@@ -1,11 +1,12 @@
 """Turns a `JobRestart` into the outcome of its run."""
 
 from datetime import timedelta
+from typing import Any
 
 from acemq.errors import FatalError
 from acemq.jobs.stores.signals import RESTARTS, Restarts, as_entry, outlasts_restart, permissions
-from acemq.jobs.tasks.task import Call
-from acemq.jobs.values import GROUP_HEADER, Restart, Snooze
+from acemq.jobs.tasks.task import Call, Task
+from acemq.jobs.values import GROUP_HEADER, FetchedJob, Restart, Snooze
 from acemq.jobs.worker.workflow.inbox import Inbox
 from acemq.jobs.worker.workflow.journal import Journal
 lazy from acemq.jobs.worker.handling.job_run import JobRun
@@ -41,9 +42,12 @@ def _problem_of(run: JobRun, call: Call) -> str | None:
         return "names another group, but a job keeps its own; write options(group=job.group)"
     if len(call.payload.encode()) > (most := run.worker_context.runtime.limits.payload):
         return f"has arguments of more than {most:,} bytes; store the data elsewhere, and pass its key"
-    if task.key_parameters:
-        old, new = (task.arguments.decode(each.payload, each.content_type) for each in (run.job, call))
-        old, new = task.arguments.with_defaults(old), task.arguments.with_defaults(new)
-        if changed := [name for name in task.key_parameters if old[name] != new[name]]:
-            return f"changes the argument {changed[0]!r}, but a job keeps its idempotency key; pass the same value"
+    if task.key_parameters and _key_of(task, call) != _key_of(task, run.job):
+        return "has arguments with another idempotency key, but a job keeps its own; leave those of the key as they are"
     return None
+
+
+def _key_of(task: Task[..., Any], call: Call | FetchedJob) -> str:
+    assert task.defaults.idempotency is not None
+    given = task.arguments.with_defaults(task.arguments.decode(call.payload, call.content_type))
+    return task.defaults.idempotency.key(**{name: given[name] for name in task.key_parameters})

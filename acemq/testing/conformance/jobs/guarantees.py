@@ -21,6 +21,7 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("signals queue up; progress renews attempts", ("J-249", "J-262")),
     GuaranteeRow("a failed job keeps signals, and is found by its key", ("J-267", "J-268")),
     GuaranteeRow("failed steps are seen and repeated", ("J-264", "J-265", "J-266")),
+    GuaranteeRow("a restart replaces arguments and records, and loses no signal", ("J-295", "J-296")),
     GuaranteeRow("groups take turns, with exact caps", ("J-250", "J-253", "J-256")),
     GuaranteeRow("a rate for each group, and costs", ("J-280", "J-281", "J-283", "J-284")),
     GuaranteeRow("exact cap for all workers of a queue", ("J-024", "J-025")),

@@ -26,6 +26,7 @@ from acemq.testing.conformance.jobs.random_steps import RandomScenarios
 from acemq.testing.conformance.jobs.rates import RateScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
 from acemq.testing.conformance.jobs.repairs import RepairScenarios
+from acemq.testing.conformance.jobs.restarts import RestartScenarios
 from acemq.testing.conformance.jobs.results import ResultScenarios
 from acemq.testing.conformance.jobs.retention import RetentionScenarios
 from acemq.testing.conformance.jobs.schedules import ScheduleScenarios
@@ -52,6 +53,7 @@ class JobStoreConformance(
     CallOptionScenarios,
     SignalScenarios,
     RepairScenarios,
+    RestartScenarios,
     GroupScenarios,
     GroupRateScenarios,
     ReadingScenarios,

@@ -9,7 +9,7 @@ from django.tasks import task
 from django.utils import timezone
 
 from acemq import Ack, RetryPolicy
-from acemq.contrib.django import get_jobs, schedule, task_options
+from acemq.contrib.django import get_jobs, restart, schedule, task_options
 from acemq.jobs import JobContext, current_job
 from depot.models import Parcel
 
@@ -141,3 +141,17 @@ def no_task():
 
 
 schedule("new-year", "0 0 1 1 *", pack, args=["new year"])
+
+
+@get_jobs().task("depot.clear")
+def clear(job: JobContext):
+    Parcel.objects.create(label=f"cleared by {job.wait_for_sync('customs', str)}")
+
+
+@task
+def store_monthly(month):
+    job = current_job()
+    if job.changed_sync("label") and job.now_sync("now"):
+        job.step_sync("label", pack.func, f"month {month}")
+    job.sleep_sync("month", timedelta(days=30))
+    return restart(store_monthly, month=month + 1)

@@ -93,6 +93,25 @@ class Waiting(WithHarness):
         with pytest.raises(NotWaitingError, match="has succeeded"):
             signal_job(result.id, "customs", "eve")
 
+    def test_a_signal_by_key_counts_with_its_transaction(self):
+        with transaction.atomic():
+            handle = tasks.clear.options(dedupe=Dedupe("p-3", until=Until.DONE)).enqueue_sync()
+            with pytest.raises(NotWaitingError):
+                tasks.clear.signal_sync("p-4", "customs", "eve", id="a")
+            with transaction.atomic():
+                assert tasks.clear.signal_sync("p-3", "customs", "bob", id="b")
+                transaction.set_rollback(True)
+            assert tasks.clear.signal_in_sync(connection, "p-3", "customs", "amy", id="c")
+        self.harness.run_until_idle()
+        assert (labels(), self.harness.enqueued(tasks.clear)[0].id) == (["cleared by amy"], handle.id)
+
+    def test_a_task_restarts_and_writes_once_in_each_round(self):
+        result = tasks.store_monthly.enqueue(month=0)
+        self.harness.advance(timedelta(days=65))
+        assert sorted(labels()) == ["month 0", "month 1", "month 2"]
+        result = tasks.store_monthly.get_result(result.id)
+        assert (result.kwargs, result.is_finished) == ({"month": 2}, False)
+
     async def test_an_async_view_signals_a_task_that_still_sleeps(self):
         result = await tasks.release_async.aenqueue("p-2")
         await sync_to_async(self.harness.advance)(timedelta(days=29))
