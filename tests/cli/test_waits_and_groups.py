@@ -82,14 +82,17 @@ async def test_a_signal_is_checked_and_audited_and_counts_once(jobs):
 
 
 async def test_a_signal_by_key_is_kept_for_a_job_that_has_failed(jobs):
+    errors = [ConnectionError()]
+
     @jobs.task("order", keep_result=60, retry=RetryPolicy.none())
     async def order(job: JobContext) -> int:
-        if job.fence == 1:
-            raise ConnectionError
+        if errors:
+            raise errors.pop()
         return await job.wait_for("paid", int)
 
     handle = await order.options(dedupe=Dedupe("o-7", until=Until.DONE)).enqueue()
     await jobs.run("default", until_idle=True)
+    assert (await handle.get()).reason == "transient"
     without_id = await run("signal", "o-7", "paid", "49", "--task", "order")
     assert (without_id.code, "needs --id" in without_id.err) == (2, True)
     assert (await run("signal", "o-8", "paid", "49", "--task", "order", "--id", "a")).code == 1

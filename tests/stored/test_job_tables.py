@@ -172,7 +172,7 @@ async def test_alembic_and_a_store_make_the_same_upgrade(url):
     migrate("upgrade_ops")
     assert differences() == []
     migrate("downgrade_ops")
-    assert differences() == ["add_column", "add_column", "add_index", "add_index"]
+    assert differences() == ["add_column"] * 2 + ["add_index"] * 4
     async with Jobs(DbJobStore(url, create_schema=True)):
         assert differences() == []
 

@@ -87,7 +87,7 @@ async def test_with_an_encrypting_codec_repeats_are_found_and_errors_are_hidden(
         handle = await handler.enqueue()
         for value in (1, 1, 2):
             await world.advance(1)
-            await world.jobs.signal(handle.id, "item", value)
+            await world.jobs.signal(handle.id, "item", value, id=str(value))
         assert (await world.result(handle), world.calls) == ([1, 2], ["a"])
         assert "secret" not in str(await world.link.steps(handle.id))
 
@@ -118,14 +118,14 @@ async def test_a_requeued_child_counts_unless_its_parent_has_acted_on_its_death(
 async def test_the_parent_keeps_the_ends_of_children_that_are_deleted_before_the_last_one_ends(world, jobs, start):
     child, plain = jobs.task("child", keep_result=DAY)(world.do), jobs.task("plain")(world.do)
 
-    async def handler(job: JobContext) -> list[str | None]:
+    async def handler(job: JobContext) -> list[str]:
         calls = [child.options(delay=9 * DAY).call("late"), child.call("early"), plain.call("plain")]
         return await job.wait_for_jobs("all", await job.step("start", jobs.enqueue_many, calls))
 
     handle = await start(handler)
     await world.advance(8 * DAY)
     assert (await jobs.read.count(Place.ARCHIVE)).value == 0
-    assert await world.result(handle) == ["late", "early", None]
+    assert await world.result(handle) == ["late", "early", "plain"]
 
 
 async def test_a_wait_for_jobs_can_time_out_or_be_empty(world, jobs, start):
@@ -323,8 +323,12 @@ async def test_a_child_may_have_the_own_lock_if_no_wait_for_it_is_endless(world,
     assert world.calls == ["child", "closed", "follow-up"]
 
 
+async def nothing(number: str) -> None:
+    """Without a result, only the job itself tells of its end."""
+
+
 async def test_the_ends_of_many_children_are_read_at_the_same_time(world, jobs, start, monkeypatch):
-    child, get, reading, rounds = jobs.task("child")(world.do), world.link.get, set(), []
+    child, get, reading, rounds = jobs.task("child")(nothing), world.link.get, set(), []
 
     async def slow_get(job_id):
         if not reading:

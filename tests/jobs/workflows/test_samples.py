@@ -82,7 +82,7 @@ async def test_a_subscription_outlasts_a_failure_in_each_month_until_one_signal_
     await subscription.options(dedupe=Dedupe("amy", Until.DONE)).enqueue()
     await world.advance((months - 0.5) * MONTH)
     handle = await subscription.find("amy")
-    assert [await jobs.signal(handle.id, "cancel") for _ in range(2)] == [True, False]
+    assert [await subscription.signal("amy", "cancel", id="request 1") for _ in range(2)] == [True, False]
     assert (await world.result(handle), world.calls) == (months, list(range(1, months + 1)))
     assert await subscription.find("amy") is None
 
@@ -137,7 +137,7 @@ async def test_a_cart_takes_each_of_its_signals_once_and_in_order(world, jobs, s
     handle = await start(cart)
     sent = [await jobs.signal(handle.id, "item", "tea", id=id) for id in "aab"]
     await world.advance(HOUR)
-    sent += [await jobs.signal(handle.id, "item", item) for item in ("jam", "jam", "egg")]
+    sent += [await jobs.signal(handle.id, "item", item, id=item) for item in ("jam", "jam", "egg")]
     await jobs.signal(handle.id, "checkout")
     await jobs.signal(handle.id, "item", "late")
     assert await world.result(handle) == world.calls == ["tea", "tea", "jam", "egg"]

@@ -12,6 +12,7 @@ from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs import schedule_steps
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, Bench
 from tests.jobs.databases import DATABASES, new_database, sync_engine
+from tests.support.tiers import full_after
 from tests.transports.sql.engines import explain_on
 
 LARGE = ("acemq_jobs", "acemq_jobs_done", "acemq_jobs_dead")
@@ -116,3 +117,34 @@ async def test_no_step_reads_a_whole_table_of_100_000_jobs(request, database):
         assert len(statements) > 30
         found = [each for each, values in statements.items() if scans(connection, each, values)]
     assert not found, "\n".join(found)
+
+
+@pytest.mark.parametrize("database", full_after(1, DATABASES))
+async def test_the_ended_jobs_of_a_key_are_read_by_its_index(request, database):
+    engine = sync_engine(new_database(request, database))
+    request.addfinalizer(engine.dispose)
+    bench, statements = Bench(JobStoreConformance()), []
+    await bench.begin(DbJobStore(engine, clock=bench.clock))
+    await bench.add(2)
+    await bench.succeed(await bench.run_one())
+    await bench.bury(await bench.run_one())
+    with engine.begin() as connection:
+        for table in LARGE[1:] if database != "sqlite" else ():  # SQLite plans without statistics.
+            fill(connection, table)
+
+    def note(connection, cursor, statement, values, context, is_many):
+        if "dedupe_key =" in statement:
+            statements.append((statement, values))
+
+    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    try:
+        for place in (Place.ARCHIVE, Place.DEAD):
+            await bench.store.page(place, JobFilter(task="t", dedupe_key="k"), None, 1)
+    finally:
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+        await bench.close()
+    with engine.connect() as connection:
+        explain = explain_on(connection.dialect.name)
+        plans = [connection.exec_driver_sql(f"{explain} {text}", values).all() for text, values in statements]
+    for table, plan in zip(LARGE[1:], plans, strict=True):
+        assert f"{table}_key" in str(plan[0].key if database == "mariadb" else plan)
