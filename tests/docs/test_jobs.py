@@ -140,9 +140,9 @@ async def test_an_approved_order_is_shipped_and_its_reminders_end(snippet, clien
     async with JobsHarness(approval.jobs) as h:
         order = await approval.fulfil.enqueue(7)
         await h.advance(1.5 * DAY)
-        assert await signals.approve(order.id, "amy") == "received"
+        assert await signals.approve(order.id, "amy", "click 1") == "received"
         await h.advance(5 * DAY)
-        assert await signals.approve(order.id, "amy") == "received"
+        assert await signals.approve(order.id, "amy", "click 1") == "received"
     assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "ship"]
 
 
@@ -150,7 +150,7 @@ async def test_an_order_without_approval_is_released(snippet, clients):
     approval, signals = snippet("jobs/approval.py"), snippet("jobs/approval_signal.py")
     async with JobsHarness(approval.jobs) as h:
         job = await h.run(await approval.fulfil.enqueue(7))
-        assert await signals.approve(job.id, "amy") == "too late"
+        assert await signals.approve(job.id, "amy", "click 1") == "too late"
     assert [call[0] for call in clients.calls] == ["reserve", "mail", "mail", "mail", "release"]
 
 

@@ -1,5 +1,6 @@
 """Stand-ins for the clients that a shop would have. They record their calls."""
 
+from collections.abc import AsyncIterator
 from datetime import date
 
 calls: list[tuple[object, ...]] = []
@@ -81,7 +82,30 @@ class Library:
         calls.append(("save", tenant, texts))
 
 
-library = Library()
+class Billing:
+    def __init__(self) -> None:
+        self.declined: set[str] = set()
+        self.paid: dict[str, int] = {}
+
+    async def charge(self, customer: str, cents: int, key: str) -> bool:
+        if customer not in self.declined:
+            self.paid.setdefault(key, cents)
+        return key in self.paid
+
+    async def remind(self, customer: str) -> None:
+        calls.append(("remind", customer))
+
+    async def close(self, customer: str) -> None:
+        calls.append(("close", customer))
+
+
+class Model:
+    async def stream(self, question: str) -> AsyncIterator[str]:
+        yield "You ask: "
+        yield question
+
+
+library, billing, model = Library(), Billing(), Model()
 mailer, phone, payments, warehouse = Mailer(), Phone(), Payments(), Warehouse()
 bank = Bank()
 books, catalog, pdf, crawler = Books(), Catalog(), Pdf(), Crawler()

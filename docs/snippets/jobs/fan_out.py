@@ -1,5 +1,3 @@
-from datetime import timedelta
-
 import httpx
 from clients import library
 
@@ -8,7 +6,6 @@ from acemq.jobs import JobContext, Jobs, Rate
 
 jobs = Jobs("sqlite:///jobs.db")
 http = httpx.AsyncClient(base_url="https://model.example.org")
-DAY = timedelta(days=1)
 
 
 def tokens(page: str) -> int:
@@ -19,7 +16,6 @@ def tokens(page: str) -> int:
 @jobs.task(
     "model.ask.v1",
     queue="model",
-    keep_result=DAY,
     retry=RetryPolicy.fixed(20, delay=30),  # Each 429 uses an attempt.
     retry_after_crash=True,
     rate=Rate(800_000, per=60),
