@@ -1,8 +1,10 @@
 """Workflows and rates of a release continue at the time at which it has left them."""
 
+from contextlib import suppress
+
 import pytest
 
-from acemq.jobs import JobFilter, Place
+from acemq.jobs import JobContext, JobFilter, Place
 from tests.jobs.databases import DATABASES
 from tests.stored.opening import written_since
 from tests.stored.programs import workflows
@@ -103,3 +105,29 @@ async def test_each_group_waits_for_its_cost_its_plan_or_its_hold(opened_shop):
         minutes = dict.fromkeys(shop.calls, minute) | minutes
         await clock.advance(60)
     assert minutes == {"large": 1, "costly": 5, "throttled": 10}
+
+
+@written_since("0.9")
+async def test_a_subscription_stalls_before_a_new_fee_and_then_takes_it_from_the_next_month(opened_shop):
+    shop, clock = opened_shop
+
+    @shop.jobs.task("subscription.unchanged", queue="subscriptions")
+    async def subscription(job: JobContext) -> None:
+        for month in range(8):
+            await job.step(f"charge {month}", shop.do, f"charge {month}")
+            if is_careless or await job.changed(f"fee {month}"):
+                await job.step(f"fee {month}", shop.do, f"fee {month}")
+            await job.step(f"remind {month}", shop.do, f"remind {month}")
+            with suppress(TimeoutError):
+                order = await job.wait_for(f"month {month}", str, signal="order", timeout=MONTH)
+                await job.step(f"obey {month}", shop.do, order)
+
+    is_careless = True
+    await shop.jobs.run("subscriptions", until_idle=True)
+    last_run = (await shop.jobs.read.attempts((await subscription.find("ada")).id))[-1]
+    assert (shop.calls, "the new step 'fee 0'" in last_run.text) == ([], True)
+
+    is_careless = False
+    await clock.advance(60)
+    await shop.jobs.run("subscriptions", until_idle=True)
+    assert shop.calls == ["resume", "charge 6", "fee 6", "remind 6"]
