@@ -25,7 +25,8 @@ in_memory = pytest.mark.parametrize("world", ["memory"], indirect=True)
 @pytest.mark.parametrize("form", ["async", "plain", "saga"])
 async def test_a_wait_gets_the_ends_of_children_that_were_deleted_during_a_sleep(world, jobs, start, form):
     child, plain = jobs.task("child", keep_result=DAY)(world.do), jobs.task("plain")(world.do)
-    calls = [child.call("early"), plain.call("plain"), child.options(delay=2 * DAY).call("late")]
+    silent = jobs.task("silent")(lambda: None)
+    calls = [child.call("early"), plain.call("plain"), silent.call(), child.options(delay=2 * DAY).call("late")]
 
     async def trial(job: JobContext) -> list[str | None]:
         children = await job.step("start", jobs.enqueue_many, calls)
@@ -48,7 +49,7 @@ async def test_a_wait_gets_the_ends_of_children_that_were_deleted_during_a_sleep
     handle = await (saga.enqueue("c-1") if form == "saga" else start(trial if form == "async" else trial_sync))
     await world.advance(13 * DAY)
     assert (await jobs.read.count(Place.ARCHIVE)).value == 0
-    assert await world.result(handle) == ["early", None, "late"]
+    assert await world.result(handle) == ["early", "plain", None, "late"]
 
 
 @pytest.mark.parametrize("done", [7 * DAY, HOUR], ids=str)

@@ -282,7 +282,10 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         return isinstance(within, Session) and is_same_database(writing_engine(within), own)
 
     def call_in_sync[R](self, within: SyncTransaction, call: StoreCall[R]) -> R:
-        return self._call_joined(call, lambda work: self._runner.join_sync(within, work))
+        def join[T](work: Callable[[JobTransaction], T]) -> T:
+            return self._runner.join_sync(within, work)
+
+        return self._call_joined(call, join)
 
     async def call_in[R](self, within: AsyncTransaction, call: StoreCall[R]) -> R:
         return await self._runner.join(within, lambda tx: self._call_joined(call, lambda work: work(tx)))

@@ -101,7 +101,7 @@ class Waiting(WithHarness):
             with transaction.atomic():
                 assert tasks.clear.signal_sync("p-3", "customs", "bob", id="b")
                 transaction.set_rollback(True)
-            assert tasks.clear.signal_in_sync(connection, "p-3", "customs", "amy", id="c")
+            assert tasks.clear.signal_in_sync(connection.connection, "p-3", "customs", "amy", id="c")
         self.harness.run_until_idle()
         assert (labels(), self.harness.enqueued(tasks.clear)[0].id) == (["cleared by amy"], handle.id)
 
