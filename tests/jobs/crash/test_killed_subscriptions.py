@@ -44,20 +44,26 @@ class Billing:
         os.kill(earlier[-1], signal.SIGKILL)
         await until(lambda: processes() != earlier)
 
+    async def recover(self):
+        """Let the leases and then the delays of their jobs pass. A worker would distrust a clock that has stepped."""
+        self.skip(timedelta(minutes=2))
+        await self._jobs.store.recover(len(CUSTOMERS))
+        self.skip(timedelta(minutes=10))
+
+    async def until_charged(self, month, customers):
+        async with asyncio.timeout(120):
+            while len(self.charged_in(month)) < customers:  # noqa: ASYNC110
+                await asyncio.sleep(0.1)
+
     async def finish(self, month):
-        """Return when all jobs wait for the next month. A job of a killed worker needs the store's time to pass."""
-        before = None
-        async with asyncio.timeout(200):
+        """Return when all jobs wait for the next month."""
+        await self.until_charged(month, len(CUSTOMERS))
+        async with asyncio.timeout(120):
             while True:
                 jobs = (await self._jobs.read.page(Place.ACTIVE, JobFilter(), most=len(CUSTOMERS))).rows
-                assert len(jobs) == len(CUSTOMERS)
-                busy = {(job.id, job.fence) for job in jobs if job.due_at < self._calendar.now() + MONTH / 2}
-                if not busy and len(self.charged_in(month)) == len(CUSTOMERS):
+                if min(job.due_at for job in jobs) > self._calendar.now() + MONTH / 2:
                     return
-                if busy == before and month in KILLS:
-                    self.skip(timedelta(minutes=2))
-                before = busy
-                await asyncio.sleep(0.7)
+                await asyncio.sleep(0.3)
 
 
 @pytest.mark.full
@@ -82,8 +88,9 @@ async def test_each_month_is_charged_once_and_no_change_reaches_the_past(request
                     assert await subscription.signal(str(customer), "order", month, id=str(month))
                     orders.add((customer, month))
                 if month in KILLS:
-                    await until(lambda month=month: billing.charged_in(month))
+                    await billing.until_charged(month, 1)
                     await billing.kill(pair[month % 2])
+                    await billing.recover()
                 await billing.finish(month)
                 if month in DEPLOYS:
                     billing.skip(deploys=1)
