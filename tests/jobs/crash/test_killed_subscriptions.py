@@ -52,7 +52,7 @@ class Billing:
 
     async def until_charged(self, month, customers):
         async with asyncio.timeout(120):
-            while len(self.charged_in(month)) < customers:  # noqa: ASYNC110
+            while len(self.charged_in(month)) < customers:
                 await asyncio.sleep(0.1)
 
     async def finish(self, month):
