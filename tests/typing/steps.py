@@ -46,6 +46,6 @@ async def subscription(job: JobContext, month: int) -> JobRestart:
     assert_type(job.changed_sync("fee"), bool)
     assert_type(await job.now("now"), datetime)
     assert_type(job.now_sync("now"), datetime)
-    JobRestart(subscription.call("next"))  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    JobRestart(subscription.call("next"))  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue, reportUnknownArgumentType]
     JobRestart(subscription)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     return JobRestart(subscription.call(month + 1))
