@@ -30,12 +30,12 @@ from acemq.errors import (
     StoreUnavailableError,
     UnknownTaskError,
 )
-from acemq.jobs.formats.headers import check_headers
+from acemq.jobs.formats.headers import CHILD_HEADER, check_headers
 from acemq.jobs.formats.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
-from acemq.jobs.tasks.context import CURRENT_JOB, run_of
+from acemq.jobs.tasks.context import CURRENT_JOB, is_in_step, run_of
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.runtime import JobRuntime
@@ -232,25 +232,17 @@ class Enqueuer:
     def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
         return JobHandle(self.runtime, check_id(job_id), task, queue, was_new=False)
 
-    async def find(self, names: Sequence[str], key: str) -> str | None:
-        """Return the id of the job that has a dedupe key, under one of the names of its task."""
-        store = await self.runtime.opened()
-        for name in names:
-            if (job_id := await store.key_holder(name, key)) is not None:
-                return job_id
-        return None
-
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
 
-    def check_may_block(self) -> None:
+    def check_may_block(self, call: str = "enqueue") -> None:
         """Raise `LoopError` in an event loop. The transaction of `once` cannot be used from another thread."""
         joined = self.runtime.transaction_to_join()
         if is_in_a_loop() and (joined is None or joined.loop is not None):
             other_way = "" if joined else ", or call this function in a thread: `await asyncio.to_thread(…)`"
             raise LoopError(
-                "enqueue_sync() would block the event loop that runs in this thread; "
-                f"write `await task.enqueue(…)`{other_way}"
+                f"{call}_sync() would block the event loop that runs in this thread; "
+                f"write `await task.{call}(…)`{other_way}"
             )
 
     def enqueue_sync(self, call: Call) -> JobHandle:
@@ -320,6 +312,8 @@ class Enqueuer:
         headers = self._telemetry.headers()
         if self._context is not None:
             headers = {**check_headers("the result of context=", self._context()), **headers}
+        if is_in_step():
+            headers = {**headers, CHILD_HEADER: "1"}
         if any(call.options.after for call in calls):
             jobs = jobs_of_graph(calls, headers)
         else:

@@ -199,8 +199,8 @@ class ControlScenarios(JobStoreHooks):
         assert [*first.rows, *(await store.audit(first.next, 200)).rows] == list(rows)
         await bench.forward(MINUTE)
 
-    @job_scenario("J-267", "a job of acemq itself is not cancelled")
-    async def test_j267_built_in_jobs(self, bench: Bench) -> None:
+    @job_scenario("J-269", "a job of acemq itself is not cancelled")
+    async def test_j269_built_in_jobs(self, bench: Bench) -> None:
         for task in sorted(BUILT_IN_TASKS):
             (job_id,) = await bench.add(task=task)
             with pytest.raises(JobRefusedError, match="belongs to acemq itself"):
