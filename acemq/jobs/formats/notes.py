@@ -32,7 +32,7 @@ type NoteKind = Literal[
 
 
 class Stamp(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Places a record in the timeline. No replay depends on it, and releases up to 0.4 have written none."""
+    """Places a record in the timeline, and tells a job's past. Releases up to 0.4 have written none."""
 
     at: datetime
     position: int

@@ -51,10 +51,10 @@ class Past:
         return self._replay.lacks(wait) and self._places[wait] > self._passed
 
     def _lacks_step_after(self, wait: StoredWait) -> bool:
-        """A step without a stamp may have come at any time."""
+        """Records without a stamp prove nothing: the first of their releases ran a caught step again at each wake."""
         steps = (name for name in self._entries if not name.startswith(PREFIX) and self._replay.lacks(name))
         stamps = (self._reader.read(self._entries[name])[1] for name in steps)
-        return any(stamp is None or stamp.position > (wait.position or 0) for stamp in stamps)
+        return any(stamp is not None and stamp.position > (wait.position or 0) for stamp in stamps)
 
     def _is_allowed(self, step: str) -> bool:
         return any(self._reader.read(self._entries[each])[0] == step for each in permissions(self._entries))
