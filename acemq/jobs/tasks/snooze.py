@@ -69,7 +69,8 @@ def warn_of_snoozed_writes(task: str) -> None:
     if task not in _WARNED:
         _WARNED.add(task)
         log.warning(
-            "task %r has written and then returned a snooze or restart, which rolls back these writes. To keep them, "
-            "write in a step with once(), or enqueue the next run as a new job with delay=, and return None",
+            "task %r has written and then returned a snooze, which rolls back these writes. To keep them, "
+            "enqueue the next run as a new job with delay=, and return None. "
+            "Before a JobRestart, write in a step with once()",
             task,
         )
