@@ -7,6 +7,7 @@ from typing import Any
 import typer
 
 from acemq.cli.exit_codes import report_errors
+from acemq.cli.options import EachProgramName, ProgramName
 
 SHARED_OPTIONS: dict[str, Collection[str]] = {}
 """The access options that each command, such as `dlq show`, takes. A suggested next step gets only these."""
@@ -34,8 +35,12 @@ def command(
         shared = {each.name: each for each in _parameters(first.annotation) if each.name not in without}
         words = example.split()
         SHARED_OPTIONS[" ".join(words[1 : words.index(name) + 1])] = shared.keys()
+        if takes_one_app := "app" in shared and shared["app"].annotation is ProgramName:
+            shared["app"] = shared["app"].replace(annotation=EachProgramName)
 
         def run(**given: Any) -> None:
+            if takes_one_app:
+                given["app"] = _only_app(given["app"] or ())
             access = first.annotation(**{each: given.pop(each) for each in shared})
             with report_errors(access.output):
                 function(access, **given)
@@ -47,6 +52,13 @@ def command(
         return function
 
     return register
+
+
+def _only_app(names: Collection[str]) -> str | None:
+    if len(set(names)) > 1:
+        reason = "this command works on one service; run it once for each. Only overview, explain and deck take several"
+        raise typer.BadParameter(reason, param_hint="--app")
+    return next(iter(names), None)
 
 
 def _parameters(function: Callable[..., object]) -> Collection[inspect.Parameter]:

@@ -87,7 +87,8 @@ def correct_message(
     queue = broker.run_audited(replay)
     took = timedelta(seconds=time.monotonic() - began)
     output.json_result(1, skipped={}, took=took, queue=queue, unknown_fields=unknown)
-    output.line(f"{message.id} is corrected, and replayed into {queue}.")
+    renamed = f" with the new id {message.forced_id}" if message.forced_id else ""
+    output.line(f"{message.id} is corrected, and replayed into {queue}{renamed}.")
 
 
 def _changes(before: bytes, after: bytes) -> list[str]:

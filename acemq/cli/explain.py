@@ -8,6 +8,7 @@ lazy from rich.text import Text
 
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
+from acemq.cli.finder import operator
 from acemq.cli.output import Output, search_progress, to_json
 from acemq.cli.overview import check_any_source
 from acemq.cli.services import ServicesAccess
@@ -18,7 +19,7 @@ lazy from acemq.ops.explain import Explanation, TreePart, explain
 lazy from acemq.ops.explain.answers import silence_note
 lazy from acemq.ops.explain.history import ONLY_KEY_TEXT, ROUTINE_GAPS
 lazy from acemq.ops.explain.parts import all_parts
-lazy from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
+lazy from acemq.ops.processes.stopped_messages import AS_SENT_TEXT, UNREAD_BODY_TEXT
 
 commands = typer.Typer()
 
@@ -39,7 +40,7 @@ def explain_id(
     """Show each message, step and job that an id has caused, with its state."""
     output = access.output
     with search_progress(output):
-        found = access.run(lambda sources: explain(sources, id, within=access.timeout))
+        found = access.run(lambda sources: explain(sources, id, within=access.timeout, by=operator(None)))
     check_any_source(any(each.state != "absent" for each in found.sources))
     shown_steps = _lines_of_steps(found, access)
     steps = [access.command_line(step) for result in found.results for step in result.next_steps]
@@ -113,10 +114,12 @@ def _show_answer(found: Explanation, output: Output) -> None:
 def _show_body(part: TreePart, state: str, output: Output) -> None:
     """The body is indented, so that none of its lines looks like one of the command."""
     if part.body is None:
-        output.line(NO_COPY_TEXT)
+        output.line(UNREAD_BODY_TEXT)
         return
     output.line(one_line(f"The body of message {part.id} ({state}):"))
     output.styled([Text(f"  {output.writable(one_line(line))}") for line in part.body.split("\n")])
+    if part.is_as_sent:
+        output.line(AS_SENT_TEXT)
 
 
 def _lines_of_steps(found: Explanation, access: ServicesAccess) -> list[str]:

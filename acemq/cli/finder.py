@@ -207,13 +207,22 @@ class SourceFinder:
     def relayed(self) -> list[DbOutboxStore]:
         """The database outboxes that the `App` relays. The list is empty if `--database` is given."""
         stores = self.program.outbox_stores if self.program and not self.database else ()
-        kept: list[Any] = [each for each in stores if implements(each, OutboxKeeper) and hasattr(each, "location")]
+        kept: list[Any] = [each for each in stores if _is_in_database(each)]
         return list({full_outbox_name(each): each for each in kept}.values())
+
+    @property
+    def unreadable_outboxes(self) -> list[object]:
+        """The other outboxes that the `App` relays."""
+        return [each for each in self.program.outbox_stores if not _is_in_database(each)] if self.program else []
 
     def _first[T](self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
         if len(stores) > 1:
             self.unread[kind] = f"Only the first {kind} of {self.app} is read; name another with {option}."
         return stores[0] if stores else None
+
+
+def _is_in_database(outbox: object) -> bool:
+    return implements(outbox, OutboxKeeper) and hasattr(outbox, "location")
 
 
 async def close_engine_of(store: DbOutboxStore | TableStore) -> None:

@@ -40,14 +40,12 @@ TopologyName = Annotated[
         description="Your App, your Topology, or a function that returns one. Default: ACEMQ_TOPOLOGY.",
     ),
 ]
-ProgramName = Annotated[
-    str | None,
-    typer.Option(
-        "--app",
-        metavar="MODULE:NAME",
-        description="Your App or Jobs, instead of URLs. It is imported, but not started.",
-    ),
-]
+_APP = typer.Option(
+    "--app", metavar="MODULE:NAME", description="Your App or Jobs, instead of URLs. It is imported, but not started."
+)
+ProgramName = Annotated[str | None, _APP]
+EachProgramName = Annotated[list[str] | None, _APP]
+"""`ProgramName` as it is parsed. Of a plain option, typer would keep only the last value."""
 AuditUrl = Annotated[
     str | None,
     typer.Option(

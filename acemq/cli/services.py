@@ -1,4 +1,4 @@
-"""Lets `explain` and `deck` take `--app` more than once."""
+"""Lets `overview`, `explain` and `deck` take `--app` more than once."""
 
 import re
 import shlex

@@ -1,4 +1,4 @@
-"""Lets `overview`, `explain` and `deck` work on all sources at once."""
+"""Lets a command work on all sources of a service at once."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -16,9 +16,8 @@ from acemq.cli.finder import SourceFinder, close_engine_of
 from acemq.cli.programs import name_beside
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
-from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources
-lazy from acemq.ops.attention.entries import NextStep
-lazy from acemq.ops.attention.overview import Overview
+from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, unread_outbox
+lazy from acemq.ops.attention.entries import NextStep, Overview
 lazy from acemq.ops.explain import Explanation
 lazy from acemq.ops.explain.claims import inboxes_of
 lazy from acemq.ops.processes.held_keys import held_store_of
@@ -128,7 +127,7 @@ class SourcesAccess(Access):
             outbox=outbox,
             further_outboxes=tuple(further_outboxes),
             if_present=frozenset(if_present),
-            unread=tuple(finder.unread.items()),
+            unread=(*finder.unread.items(), *map(unread_outbox, finder.unreadable_outboxes)),
         )
 
     def _broker(self, closing: AsyncExitStack) -> Callable[[], Awaitable[AceMQ]] | None:

@@ -65,7 +65,7 @@ def tree_lines(
         line.append(service.ljust(widths[3]), "dim")
         line.append(state.ljust(widths[1]), _STYLES.get(part.outcome.level, "") if part.outcome else "dim")
         line.append(time.ljust(widths[2]), "dim")
-        payload = shown(part.payload or "")
+        payload = shown(f"as it was sent: {part.payload}" if part.payload and part.is_as_sent else part.payload or "")
         remarks = [] if is_beside or not payload else [(_cut(payload, (width or 0) - len(row.below), writable), "")]
         line.append(_cut(payload, room, writable) if is_beside else "")
         line.rstrip()

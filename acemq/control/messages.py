@@ -99,6 +99,11 @@ class ActAnswer(msgspec.Struct, frozen=True):
     is_forced: bool = False
     """Without it, the command of 0.9 reports that the process has ignored `force`."""
 
+    @property
+    def is_cut(self) -> bool:
+        """Whether `body` is only a beginning."""
+        return len(self.body) == MAX_SHOWN_BODY_BYTES
+
 
 class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     queue: str

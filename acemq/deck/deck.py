@@ -30,7 +30,7 @@ from acemq.deck.visit import Visit
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
 from acemq.mq import AceMQ
-from acemq.ops.base.sources import Sources
+from acemq.ops.base.sources import SourceName, Sources, unread_outbox
 from acemq.stores import OutboxKeeper
 from acemq.stores.outbox import check_outbox_store
 
@@ -161,6 +161,11 @@ def _of_program(program: Program, given: Sources) -> Sources:
     relayed = (each for each in dict.fromkeys(program.outbox_stores) if implements(each, OutboxKeeper))
     outboxes: Iterator[OutboxKeeper] = relayed if given.outbox is None else iter([given.outbox])
     further_jobs = () if given.jobs else tuple((each, None) for each in program.jobs[1:])
+    unread: list[tuple[SourceName, str]] = [
+        unread_outbox(each) for each in program.outbox_stores if not implements(each, OutboxKeeper)
+    ]
+    if further_jobs:
+        unread.append(("job store", "Only the first job store of the App was searched."))
     return Sources(
         broker=connection if program.needs_broker or url != NO_BROKER_URL else None,
         topology=given.topology or program.topology,
@@ -170,5 +175,5 @@ def _of_program(program: Program, given: Sources) -> Sources:
         further_jobs=further_jobs,
         outbox=next(outboxes, None),
         further_outboxes=tuple(outboxes),
-        unread=(("job store", "Only the first job store of the App was searched."),) if further_jobs else (),
+        unread=tuple(unread),
     )

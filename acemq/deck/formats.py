@@ -9,9 +9,10 @@ from markupsafe import Markup
 from acemq._util.urls import without_secrets
 
 _UNPRINTABLE = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]|\r(?!\n)")
-_ID_OR_TIME = re.compile(r"([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\d{4}-\d\d-\d\dT[\d:]{8}[+-]\d\d:\d\d)")
+_UUID = re.compile(r"[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}")
+_ID_OR_TIME = re.compile(rf"({_UUID.pattern}|\d{{4}}-\d\d-\d\dT[\d:]{{8}}[+-]\d\d:\d\d)")
 _UNITS = (("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1))
-MAX_WHOLE_ID_CHARACTERS = 20
+MAX_UNBROKEN_ID_CHARACTERS = 20
 
 
 def visible(value: object) -> object:
@@ -101,10 +102,11 @@ def countdown(to: datetime, now: datetime) -> Markup:
 
 
 def short_id(id: str) -> Markup:
-    """Jobs of one minute share the beginning of their ids, so the end stands out."""
-    if len(id) <= MAX_WHOLE_ID_CHARACTERS:
-        return Markup('<span class="id"><b>{}</b></span>').format(id)
-    return Markup('<span class="id" title="{}">{}…<b>{}</b></span>').format(cut(id), id[:8], id[-4:])
+    """Jobs of one minute share the beginning of their ids, so the end stands out. Other ids may differ anywhere."""
+    if _UUID.fullmatch(id):
+        return Markup('<span class="id" title="{}">{}…<b>{}</b></span>').format(id, id[:8], id[-4:])
+    kind = "id" if len(id) <= MAX_UNBROKEN_ID_CHARACTERS else "id long-id"
+    return Markup('<span class="{}"><b>{}</b></span>').format(kind, cut(id))
 
 
 def as_json(value: object, indent: int | None = 2) -> str:

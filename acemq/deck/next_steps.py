@@ -34,7 +34,7 @@ def step_of(entry: Entry) -> StepLink:
         case _, "held":
             return StepLink("See the held keys", address("queues", "ordered", subject))
         case _, "dead letters":
-            return StepLink("Review the messages", address("dead", source=subject))
+            return StepLink("See the causes", address("dead", source=subject))
         case _, "stalled":
             return StepLink("See the job", address("jobs", subject))
         case _, "half done":

@@ -51,7 +51,7 @@ def queue_rows(found: Snapshot) -> list[ListedQueue]:
     """
     about = defaultdict[tuple[str, str], list[Entry]](list)
     for entry in found.overview.entries:
-        if entry.what in _ABOUT_A_QUEUE:
+        if entry.what in _ABOUT_A_QUEUE and (entry.source == "broker" or entry.service == found.service):
             about[entry.source, entry.subject].append(entry)
     rows = [_job_row(each, about["job store", each.queue.name]) for each in found.job_queues]
     counted = found.broker_queues

@@ -12,11 +12,11 @@ from msgspec.structs import replace
 from acemq.jobs import Jobs
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.values import WorkerRecord
-from acemq.ops.attention.entries import Entry, Findings
+from acemq.ops.attention.entries import Entry, Findings, Overview
 from acemq.ops.attention.jobs import RECENT
-from acemq.ops.attention.overview import Overview, read_overview
+from acemq.ops.attention.overview import read_overview
 from acemq.ops.attention.schedules import schedule_findings
-from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each
+from acemq.ops.base.sources import SOURCE_LIMIT, Reading, SourceName, Sources, read_each
 from acemq.ops.jobs.jobs import QueueReport, list_queues
 from acemq.ops.processes.broker_survey import BrokerQueue, ordered_queues
 from acemq.ops.processes.control import Processes
@@ -38,6 +38,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     """The queues of the steps of each pipeline that the `App` has, or that a process reports."""
     ordered: Mapping[str, tuple[str, ...]] = {}
     """The partitions' queues of each ordered queue that the `App` has, or that a process reports."""
+    service: str | None = None
+    """The one of several services that has these queues. The attention list is that of all."""
 
     @property
     def age(self) -> float:
@@ -51,8 +53,12 @@ class Snapshot(msgspec.Struct, frozen=True):
     def broker_queues(self) -> dict[str, BrokerQueue]:
         return {} if self.overview.broker is None else {each.queue: each for each in self.overview.broker.queues}
 
+    @property
+    def own_entries(self) -> list[Entry]:
+        return [each for each in self.overview.entries if each.service == self.service]
+
     def silence_of(self, source: SourceName) -> list[Entry]:
-        return [each for each in self.overview.entries if each.what == "no answer" and each.source == source]
+        return [each for each in self.own_entries if each.what == "no answer" and each.source == source]
 
 
 class SharedReadings:
@@ -64,7 +70,7 @@ class SharedReadings:
         self._last: Snapshot | None = None
         self._answers = 1
         """Number of processes that a reading expects."""
-        self._schedules: tuple[float, Findings] | None = None
+        self._schedules: dict[Jobs, tuple[float, Findings]] = {}
         self._changed = 0.0
         self._locks: dict[tuple[asyncio.AbstractEventLoop, str], asyncio.Lock] = {}
 
@@ -74,7 +80,7 @@ class SharedReadings:
     def forget(self) -> None:
         """Drop the readings after an act. A reading that has begun before the act is not kept either."""
         self._last = None
-        self._schedules = None
+        self._schedules.clear()
         self._changed = time.monotonic()
 
     def turn(self, name: str) -> asyncio.Lock:
@@ -106,43 +112,46 @@ class SharedReadings:
         return (await self._check_schedules(jobs, await store.live_workers(), now - RECENT, now)).entries
 
     async def _read(self, sources: Sources) -> Snapshot:
-        async def job_queues() -> list[QueueReport]:
-            if sources.jobs is None:
-                return []
-            (read,) = await read_each(sources, {"job store": partial(list_queues, sources.jobs)}, SOURCE_LIMIT)
-            if read.status.state == "no answer":
-                notes.append(f"The job queues were not read: {read.status.detail}")
-            return read.value or []
-
-        notes = list[str]()
         asked_at = datetime.now(UTC)
-        overview, queues = await asyncio.gather(
-            read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True), job_queues()
+        overview, job_queues = await asyncio.gather(
+            read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True),
+            read_each(sources, {"job store": partial(list_queues, sources.jobs)} if sources.jobs else {}, SOURCE_LIMIT),
         )
-        found = Snapshot(overview, queues, time.monotonic(), asked_at)
-        found = replace(
+        for reading in job_queues:
+            overview = _with_silence(overview, reading, sources.service)
+        queues = [queue for each in job_queues for queue in each.value or ()]
+        found = Snapshot(overview, queues, time.monotonic(), asked_at, service=sources.service)
+        return replace(
             found,
             pipelines=_pipelines_of(sources, found.processes),
             ordered={} if overview.broker is None else ordered_queues(overview.broker, sources),
         )
-        if any(each.name == "job store" and each.state == "no answer" for each in overview.sources):
-            return found
-        return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))
 
     async def _check_schedules(
         self, jobs: Jobs, workers: Sequence[WorkerRecord], since: datetime, now: datetime
     ) -> Findings:
         began = time.monotonic()
-        kept = self._schedules
+        kept = self._schedules.get(jobs)
         if kept is None or kept[0] < max(began - SCHEDULES_KEPT_SECONDS, self._changed):
-            kept = self._schedules = began, await schedule_findings(jobs, workers, since, now)
+            kept = self._schedules[jobs] = began, await schedule_findings(jobs, workers, since, now)
         return kept[1]
 
     def _keep(self, found: Snapshot) -> None:
         self._last = found
-        self.absent = frozenset(each.name for each in found.overview.sources if each.state == "absent")
+        own = (each for each in found.overview.sources if each.service == found.service)
+        self.absent = frozenset(each.name for each in own if each.state == "absent")
         if found.overview.broker is not None:
             self._answers = len(found.processes.answers)
+
+
+def _with_silence(overview: Overview, queues: Reading[list[QueueReport]], service: str | None) -> Overview:
+    """Add that the job queues were not read, unless the whole store is known to be silent."""
+    store = [each for each in overview.sources if (each.name, each.service) == ("job store", service)]
+    if queues.status.is_whole or store[0].state == "no answer":
+        return overview
+    statuses = tuple(each.in_part() if each in store else each for each in overview.sources)
+    note = f"The job queues were not read: {queues.status.detail}"
+    return replace(overview, sources=statuses, notes=(*overview.notes, note))
 
 
 def _pipelines_of(sources: Sources, processes: Processes) -> dict[str, tuple[str, ...]]:

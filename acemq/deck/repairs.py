@@ -45,6 +45,8 @@ class Repairs:
 
     def _repairs(self, outcome: PartOutcome, step: NextStep) -> Iterator[Repair]:
         page = link_of(step)
+        if page is not None and outcome.state == "in outbox":
+            page = page._replace(text="See the retired record")
         if self._operator.may("operate") and page is not None:
             yield from self._acts(outcome, step)
         if page is not None and page.to is not None:
@@ -61,7 +63,7 @@ class Repairs:
             yield Repair("Replay…", act("replay-messages", source=source, id=packed(letter)), "preview")
         elif outcome.state == "retired":
             yield Repair("Release…", act("release-records", id=packed(step.arguments[0])), "preview")
-        elif (stop := outcome.stop) is not None:
+        elif (stop := outcome.stop) is not None and stop.has_process:
             target = {"queue": stop.queue, "partition": stop.partition, "message": packed(stop.message_id)}
             if "--force" in step.options:
                 yield Repair("Force the backlog…", act("force-backlog", **target), "preview")
@@ -73,7 +75,7 @@ class Repairs:
 
 def page_of(part: TreePart, explained: str) -> str | None:
     """Return the page of a job or a failed message. Any other message has its own tree."""
-    step = part.outcome and part.outcome.next_step
+    step = None if part.outcome is None or part.outcome.state == "in outbox" else part.outcome.next_step
     if step and step.command in ("jobs show", "dlq show", "outbox retired") and (page := link_of(step)):
         return page.to
     return None if part.id == explained or part.kind in ("step", "subscriber") else address("explain", part.id)

@@ -17,7 +17,7 @@ from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
 from acemq.ops.jobs.workflows import unfinished_children
 from acemq.ops.processes.partition_load import busiest_key, handler_time
-from acemq.ops.processes.stopped_messages import NO_COPY_TEXT
+from acemq.ops.processes.stopped_messages import AS_SENT_TEXT, UNREAD_BODY_TEXT
 
 HEADERS = {
     "Cache-Control": "no-store",
@@ -82,7 +82,8 @@ def render(request: Request, template: str, status: int = 200, /, **values: obje
 
     text = _templates.get_template(template).render(
         {"root": root, "link": link, "time": time, "countdown": formats.countdown, "now": now},
-        no_copy_text=NO_COPY_TEXT,
+        as_sent_text=AS_SENT_TEXT,
+        unread_body_text=UNREAD_BODY_TEXT,
         is_sent_form=request.method == "POST" and path_of(request).startswith("/acts/"),
         theme=theme if theme in THEMES else "system",
         **values,

@@ -1,4 +1,4 @@
-"""The Decks of several services, each below its own name. So each page and each act has the sources of one."""
+"""The Decks of several services, each below its own name. So each act has the sources of one."""
 
 from collections.abc import Callable, Sequence
 from urllib.parse import quote
@@ -9,7 +9,6 @@ from starlette.responses import Response
 from starlette.routing import Mount, Route, Router
 from starlette.types import ASGIApp
 
-from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
 from acemq.ops.base.sources import Sources
@@ -36,8 +35,7 @@ def redirect_to_owner(visit: Visit, queue: str | None) -> Response | None:
     sources = visit.sources
     if queue is None or not sources.other_services or visit.request.method == "POST":
         return None
-    consumed = queue.rpartition(".")[0] if queue.endswith(DEAD_LETTER_SUFFIXES) else queue
-    owners = Receivers(sources.services, ()).services_of(consumed)
+    owners = Receivers(sources.services, ()).owners_of(queue)
     if not owners or sources.service in owners:
         return None
     return redirect(visit.request, visit.way_to(owners[0]) + visit.here())

@@ -119,6 +119,13 @@ class Visit(msgspec.Struct, frozen=True):
             self.readings.forget()
         return await self.readings.read(self.sources, is_awaited=not self.is_refresh)
 
+    async def snapshot_of_broker(self) -> Snapshot:
+        """Return the snapshot for a page that has nothing to say while the broker is silent."""
+        found = await self.snapshot()
+        for silence in found.silence_of("broker"):
+            raise HTTPException(503, silence.detail)
+        return found
+
     async def renew_counts(self) -> None:
         """Keep the marks of the navigation from expiring, at a time when no operator waits."""
         if self.is_refresh and self.readings.recent(COUNTS_KEPT_SECONDS / 2) is None:
@@ -143,12 +150,15 @@ class Visit(msgspec.Struct, frozen=True):
         recent = self.readings.recent()
         levels = defaultdict[str, set[str]](set)
         for entry in recent.overview.entries if recent else ():
-            levels[section_of(entry)].add(entry.level)
+            levels[self.way_to(entry.service) or section_of(entry)].add(entry.level)
         nav = [NavLink(path, name, levels[path]) for path, name, needs in _SECTIONS if any(map(self.has, needs))]
+        ways = {each.service: self.way_to(each.service) for each in self.sources.other_services}
+        services = [NavLink(way, f"Service {name}", levels[way]) for name, way in ways.items()]
         # A link from elsewhere must not put words into the page.
         said = self.fields.text("said") if is_from_own_page(self.request) else None
-        common = {"title": self.title, "visit": self, "may": self.operator.may, "step_of": step_of}
-        return render(self.request, template, status, **common, nav=nav, said=said, **visible_to(self.operator, values))
+        common: dict[str, object] = {"title": self.title, "visit": self, "may": self.operator.may, "step_of": step_of}
+        common |= {"nav": nav, "services": services, "said": said}
+        return render(self.request, template, status, **common, **visible_to(self.operator, values))
 
     @property
     def tree(self) -> str | None:

@@ -55,7 +55,7 @@ async def test_the_tree_has_a_line_for_each_part_and_ends_with_the_repair(shop, 
         "│  NoCourier: none for 10115",
         "│  raised in tests.ops.explain.order_shop:OrderShop.__init__.<locals>.ship",
         '├─ mails  published  {"to": "amy@example.org", "subject": "Your order 42"}',
-        "│  its handler has no `once`, and has left no claim",
+        "│  its handler has no `once` to record its end",
         '└─ job invoice.send  succeeded  {"order": 42}',
         "",
     ]
@@ -117,7 +117,7 @@ async def test_a_held_message_has_its_body_and_its_place_also_while_no_process_r
 BOTH_APPS = "--app", "services:shop", "--app", "services:billing"
 
 
-async def test_several_apps_give_one_tree_and_the_repair_names_the_owner(both, run, acemq_url, monkeypatch):
+async def test_several_apps_give_one_tree_and_one_list_whose_steps_name_the_owner(both, run, acemq_url, monkeypatch):
     urls = (each.outbox.store.location.url.render_as_string() for each in (both.shop, both.billing))
     own = TwoServices(acemq_url, *map(engine_for, urls))
     monkeypatch.setitem(sys.modules, "services", SimpleNamespace(shop=own.shop.app, billing=own.billing.app))
@@ -134,6 +134,17 @@ async def test_several_apps_give_one_tree_and_the_repair_names_the_owner(both, r
     assert whole in (await run("explain", payment["id"], *words)).out
     refused = await run("explain", "order-1", *words, "--table", "other")
     assert (refused.code, "leave out --table" in refused.err) == (2, True)
+
+    overview = await run("overview", *BOTH_APPS[2:], *BOTH_APPS[:2], "--timeout", "30s")
+    assert overview.out.count("payments.dlq has") == 1
+    assert "In billing: payments.dlq has 1 message  acemq dlq show payments.dlq --app services:billing" in overview.out
+    assert (overview.code, re.findall(r"Sources of (\w+): broker", overview.out)) == (1, ["billing", "shop"])
+
+
+@pytest.mark.parametrize("command", ["dlq purge orders.dlq", "outbox status", "jobs ls", "tables check", "erase amy"])
+async def test_a_command_for_one_service_refuses_a_second(run, command):
+    refused = await run(*command.split(), *BOTH_APPS)
+    assert (refused.code, "works on one service; run it once for each" in " ".join(refused.err.split())) == (2, True)
 
 
 @pytest.mark.full

@@ -223,10 +223,7 @@ async def test_other_work_under_a_known_id_is_replayed_by_force(operator, shop, 
     for number in (1, 2):
         await mq.send("orders", number, message_id="o-1")
     await operator.notices()
-    assert await operator.details() == [
-        "orders.parked has 1 message; the last is replayed only by force, as a message with this id and another body "
-        "was handled, so the work may be done"
-    ]
+    assert await operator.details() == ["orders.parked has 1 message"]
     await operator.follows("dlq show")
     operator.repairs("replay it with --force")
     await operator.follows("replay", "--yes")

@@ -297,7 +297,7 @@ async def test_a_text_that_is_no_id_is_wrong_usage(run, acemq_url, id):
     assert (ended.code, "give a whole id" in ended.err) == (2, True)
 
 
-async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_line_and_its_age(run, mq, acemq_url):
+async def test_the_partitions_of_one_queue_have_one_entry_that_leads_to_all_their_messages(run, mq, acemq_url):
     async def decline(account: str):
         return acemq.Ack.reject("declined\nby the bank")
 
@@ -315,5 +315,5 @@ async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_
         subjects = [each["subject"] for each in items if each["what"] == "dead letters"]
         assert subjects == [f"ledger.{number}.dlq" for number in range(4)]  # Scripts read these.
         (entry,) = (line for line in shown.splitlines() if "dead letters" in line)
-        assert re.search(r"ledger.dlq has 4 messages in 4 partitions; the last: declined by the bank, \d+ s ago", entry)
+        assert "ledger.dlq has 4 messages in 4 partitions  acemq" in entry
         assert (await paste(run, entry[entry.index("acemq dlq show") :])).out.count("declined by the bank") == 4

@@ -37,7 +37,7 @@ async def test_each_trouble_has_its_cause_and_next_step_one_click_away_and_then_
     assert "account a is closed" in halt.text
     assert "The partition is resumed" in (await amy.press(halt, "Resume partition 0")).text
 
-    letters = await amy.press(await amy.open(), "Review the messages")
+    letters = await amy.press(await amy.open(), "See the causes")
     assert "the bank has said no" in letters.text
     assert "3 replayed" in (await confirm(amy, await amy.press(letters, "Replay 3"), "replay 3", rate=1000)).text
     await shop.until_handled(3)

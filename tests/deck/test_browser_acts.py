@@ -1,4 +1,4 @@
-"""Operators in Chromium: ticks, two tabs with one form, the stop of a replay, and the end of a session."""
+"""Operators in Chromium: ticks, two tabs with one form, a correction, a stopped replay, and the end of a session."""
 
 from datetime import timedelta
 from decimal import Decimal
@@ -17,6 +17,8 @@ from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.deck.shop import OWN_PAGE, Visitor
 from tests.deck.twins import bodies_left, fail, until_dead
+from tests.ops.explain.conftest import engine as engine
+from tests.ops.explain.corrected import Bank
 
 TOKEN = "a-token-with-thirty-two-characters"
 PRESS_STOP = """addEventListener("load", () => setTimeout(() => {
@@ -151,6 +153,34 @@ async def test_a_typed_amount_keeps_its_digits_and_a_restart_ends_the_session(ca
         await expect(page.get_by_role("heading", name="Enqueue a job")).to_be_visible()
     (job,) = (await calm_shop.jobs.read.page(Place.ACTIVE)).rows
     assert job.arguments == {"amount": Decimal("12345678901234567.89")}
+
+
+async def test_after_a_correction_each_page_has_the_amount_that_the_handler_has(browser, url, engine):
+    page = await new_page(browser)
+    body = page.get_by_role("group", name="Body", exact=True)
+    async with Bank(url, engine).running() as bank:
+        await bank.send(bank.ledger, {"n": -700}, "e-1")
+        await bank.until_dead("ledger.0.dlq")
+        async with serving(Deck(bank.app, authorize=lambda _: Operator("amy", "purge"))) as site:
+            await page.goto(f"{site}acts/correct-message?source=ledger.0.dlq&id=e-1")
+            await page.get_by_label("Body", exact=True).fill('{"n": 700}')
+            await page.get_by_role("button", name="Correct and replay").click()
+            await bank.until("e-1", "ledger: halted")
+            await page.goto(f"{site}queues/ordered/ledger")
+            await expect(body).to_have_text('{ "n": 700 }')
+            await page.get_by_role("link", name="Skip the message").click()
+            await expect(page.get_by_role("heading", name="Skip 1 message")).to_be_visible()
+            await expect(body).to_have_text('{ "n": 700 }')
+            await page.goto(f"{site}explain/e-1")
+            await expect(body).to_have_text('{ "n": 700 }')
+
+            bank.is_open = True
+            await page.get_by_role("button", name="Resume partition 0").click()
+            await bank.until("e-1", "ledger: handled")
+            await page.get_by_role("link", name="Look again").click()
+            await expect(page.locator(".verdict")).to_have_text("Handled after a correction in ledger")
+            await expect(page.locator(".part code")).to_have_text('as it was sent: {"n": -700}')
+    await page.close()
 
 
 async def test_a_correction_that_no_service_can_check_needs_a_tick(calm_shop, browser):

@@ -82,16 +82,18 @@ async def test_two_faults_of_one_task_and_class_have_different_rows(jobs):
         )
 
 
-async def test_the_overview_forgets_the_error_of_a_purged_letter_whose_preview_has_its_body(calm_shop, amy):
+async def test_the_overview_leads_only_to_the_causes_that_are_left_and_a_preview_has_the_body(calm_shop, amy):
     await calm_shop.dead_letter(1, "old")
     calm_shop.raises = "the bank is down"
     (id,) = await calm_shop.dead_letter(1, "new")
-    assert "the last: CardDeclined: the bank is down" in (await amy.open()).text
+    assert "the bank is down" in (await amy.press(await amy.open(), "See the causes")).text
     preview = await amy.open("acts/purge-messages", source="orders.dlq", id=id)
     assert ("card 4111" in preview.text, "Failed" in preview.text) == (True, True)
     await confirm(amy, preview, "purge 1")
     overview = await amy.open()
     assert ("orders.dlq has 1 message" in overview.text, "the bank is down" in overview.text) == (True, False)
+    causes = (await amy.press(overview, "See the causes")).text
+    assert ("has said no" in causes, "the bank is down" in causes) == (True, False)
 
 
 async def test_the_health_of_a_process_leads_to_its_halt(calm_shop, amy):

@@ -1,10 +1,16 @@
-"""The Decks of two services draw one tree, and each repair goes to the service that owns the part."""
+"""The Decks of two services have one attention list and one tree. A repair goes to the service that owns the part."""
+
+import re
+from contextlib import AsyncExitStack
 
 import pytest
 from axe_playwright_python.async_playwright import Axe
+from msgspec.structs import replace
 from playwright.async_api import expect
 
+from acemq import App, FatalError, Topology
 from acemq.deck import Deck, Operator
+from acemq.deck.deck import sources_of
 from acemq.deck.services import side_by_side
 from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
@@ -13,17 +19,20 @@ from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.deck.shop import Visitor, by_header
 from tests.ops.explain.conftest import both as both
 from tests.ops.explain.conftest import engine as engine
+from tests.ops.explain.conftest import service as service
 from tests.ops.explain.order_shop import part_named
 from tests.ops.explain.two_services import ALL_HANDLERS, FATES
+from tests.support.waiting import until_async
 
 TICK = '<h2 class="verdict"><span class="state done">'
 
 
-def site_of(both, role="operate"):
-    def deck_of(sources, title):
-        return Deck(sources, authorize=lambda _: Operator("amy", role), title=title)
+def deck_for(role):
+    return lambda sources, title: Deck(sources, authorize=lambda _: Operator("amy", role), title=title)
 
-    return side_by_side(both.sources(), "production", deck_of)
+
+def site_of(both, role="operate", **changes):
+    return side_by_side([replace(each, **changes) for each in both.sources()], "production", deck_for(role))
 
 
 async def test_a_repair_in_the_tree_of_the_shop_goes_to_billing(both):
@@ -43,7 +52,7 @@ async def test_a_repair_in_the_tree_of_the_shop_goes_to_billing(both):
 async def test_a_correction_from_the_overview_of_the_shop_is_checked_by_billing(both):
     await both.order({"order-1": "declined"})
     amy = Visitor(site_of(both, "purge"))
-    letters = await amy.press(await amy.open("shop/"), "Review the messages")
+    letters = await amy.press(await amy.open("shop/"), "See the causes")
     assert letters.response.url.path == "/billing/dead"
     assert (await amy.open("shop/queues/ordered/ledger")).response.url.path == "/billing/queues/ordered/ledger"
     assert (await amy.open("shop/queues/broker/orders")).response.url.path == "/shop/queues/broker/orders"
@@ -60,6 +69,61 @@ async def test_a_correction_from_the_overview_of_the_shop_is_checked_by_billing(
     assert (await both.shop.app.mq.depth("payments.dlq")).ready == 1
     await alone.press(refused, "Correct and replay", body=misspelt.replace("ordr", "order"), unchecked="on")
     await both.until_recorded("order-1", ALL_HANDLERS)
+
+
+async def test_the_troubles_of_billing_are_listed_once_and_stay_when_it_stops(both):
+    await both.order({"order-1": "held", "order-2": "declined"})
+    running = (await Visitor(site_of(both)).open("shop/")).text
+    await both.stop_billing()
+    amy = Visitor(site_of(both, answer_wait=0.05))
+    stopped = await amy.open("shop/")
+    for text in (running, stopped.text):
+        assert [
+            text.count(each) for each in ("payments.dlq has 1", "In billing: payments.dlq", "In billing: ledger,")
+        ] == [1] * 3
+    assert "Service billing: Only processes of other programs have answered" in stopped.text
+    assert "may be halted" in (await amy.press(stopped, "See the held keys in billing")).text
+
+    tree = await amy.open("shop/explain/order-1")
+    assert ("no process has answered for its partition" in tree.text, "Resume the key" in tree.text) == (True, False)
+    held = part_named(await both.explain("order-1"), "ledger").id
+    refused = await amy.post(f"billing/acts/resume-key?queue=ledger&partition=0&message={held}")
+    assert (refused.status, "or its worker is stopped" in refused.text) == (409, True)
+
+
+@pytest.mark.full
+@pytest.mark.timeout(600)
+async def test_the_start_page_keeps_a_dead_letter_that_only_a_stopped_service_knows(browser, service, url):
+    billing = App(url, name="billing")
+
+    @billing.consume("refunds", int)
+    async def refund(cents: int) -> None:
+        raise FatalError("the card has expired")
+
+    billing.declare(Topology().queue("refunds", dead_letter=True))
+    page = await new_page(browser, viewport={"width": 1280, "height": 800})
+    entries = page.locator(".attention li")
+    async with service.running(), AsyncExitStack() as worker:
+        await worker.enter_async_context(billing.lifespan())
+        await billing.mq.send("refunds", 7)
+        await until_async(lambda: service.app.mq.replay("refunds.dlq").pending())
+        shop = replace(service.sources(), service="shop", answer_wait=None)
+        other = replace(sources_of(billing, None, None, None)(), service="billing", broker=shop.broker)
+        async with serving(side_by_side([shop, other], "", deck_for("operate"))) as site:
+            await page.goto(site)
+            await expect(entries).to_have_text([re.compile(r"In billing: refunds.dlq has 1 message")])
+            await worker.aclose()
+            await expect(page.locator("#attention")).to_contain_text("halts")  # The refresh has noticed the stop.
+            await expect(entries).to_have_count(1)
+            await expect(page.get_by_role("link", name="Service billing needs attention")).to_be_visible()
+            await page.evaluate(Axe().axe_script)
+            assert await page.evaluate(FIND_PROBLEMS) == []
+            await page.get_by_role("link", name="Dead letters").click()
+            await expect(page.locator(".verdict")).to_have_text("None in shop")
+            await page.get_by_role("link", name="See the causes in billing").click()
+            await expect(page.get_by_role("group", name="Error")).to_contain_text("the card has expired")
+            assert page.url.startswith(f"{site}billing/dead")
+    await page.close()
 
 
 async def test_only_a_whole_tree_has_a_tick_and_the_id_for_another_service_is_whole(both):

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from playwright.async_api import expect
 
 import acemq
-from acemq import EncryptedCodec, FatalError, JsonCodec, Keyring, RetryPolicy
+from acemq import EncryptedCodec, Envelope, FatalError, JsonCodec, Keyring, OutboxRecord, RetryPolicy
 from acemq.deck import Deck, Operator
 from acemq.deck.deck import sources_of
 from tests.deck.browsing import browser as browser
@@ -93,9 +93,17 @@ async def test_a_held_message_is_seen_before_its_skip_and_resumed_from_its_tree(
     await orders.until("m/1", "ledger: handled")
 
 
-@pytest.mark.parametrize("has_copy", [True, False])
-async def test_a_halted_message_has_its_body_from_the_outbox_or_says_that_there_is_none(url, engine, has_copy):
-    service = Service(url, engine)
+@pytest.mark.parametrize(
+    ("control", "has_record", "said"),
+    [
+        ("all", True, None),
+        ("all", False, None),
+        ("resume", True, "the body as it was sent"),
+        ("resume", False, "The body was not read"),
+    ],
+)
+async def test_a_halt_has_the_body_of_its_process_or_says_what_it_has_instead(url, engine, control, has_record, said):
+    service = Service(url, engine, control=control)
     ledger = service.app.ordered("ledger", str).partitions(1)
 
     @ledger.consume(retry=RetryPolicy.none())
@@ -103,15 +111,36 @@ async def test_a_halted_message_has_its_body_from_the_outbox_or_says_that_there_
         raise FatalError("closed")
 
     async with service.running():
-        await (service.send(ledger, "rent", key="amy") if has_copy else ledger.send("rent", key="amy"))
-        await service.until("amy", "ledger: halted")
+        await (service.send(ledger, "rent", key="amy") if has_record else ledger.send("rent", key="amy"))
+        (part,) = (await service.until("amy", "ledger: halted")).parts
         amy = visitor_of(service)
-        queue = await amy.open("queues/ordered/ledger")
-        skip = await amy.press(queue, "Skip the message")
-        for page in (queue, skip, await amy.open("explain/amy")):
-            has_body = has_copy or page is skip
-            assert ('"rent"' in page.text, "no copy of the body" in page.text) == (has_body, not has_body)
-            assert "<locals>.book" in page.text
+        skip = f"acts/skip-message?queue=ledger&partition=0&message={part.id}"
+        for address in ("queues/ordered/ledger", skip, "explain/amy"):
+            text = (await amy.open(address)).text
+            labels = [each for each in ("the body as it was sent", "The body was not read") if each in text]
+            assert ('"rent"' in text, labels) == (control == "all" or has_record, [said] if said else [])
+            assert "<locals>.book" in text
+
+
+async def test_a_page_that_refreshes_asks_a_process_once_for_a_body(calm_shop, amy, caplog):
+    await calm_shop.ledger.halt(1)
+    caplog.set_level("INFO", "acemq.audit")
+    await Visitor(calm_shop.deck(), "view").open("queues/ordered/ledger")
+    for _ in range(2):
+        await amy.open("queues/ordered/ledger")
+    assert caplog.text.count("amy (control): show_message") == 1
+
+
+async def test_a_record_behind_a_retired_one_leads_to_it_and_their_ids_are_whole(calm_shop, amy):
+    ids = [f"order-10{number}-payment-confirmation" for number in (41, 42)]
+    for id in ids:
+        await calm_shop.outbox.add(OutboxRecord.of("shop", "paid", 7, envelope=Envelope.of("paid", id=id), key="acme"))
+    await calm_shop.outbox.failed(ids[0], "no such exchange", (await calm_shop.outbox.claim(1)).token)
+    tree = await amy.open(f"explain/{ids[1]}")
+    assert f"it waits behind the retired record {ids[0]}" in tree.text
+    assert (await amy.press(tree, "See the retired record")).response.url.path == f"/outbox/{ids[0]}"
+    for address in ("outbox", "acts/release-records?all=1"):
+        assert ids[0] in (await amy.open(address)).text
 
 
 async def in_trouble(shop, account):

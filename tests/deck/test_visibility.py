@@ -102,7 +102,7 @@ async def test_the_role_view_gets_the_class_the_place_and_the_sentence_of_an_err
     faults = (await viewer.open("dead?source=orders.dlq")).html
     assert ("CardDeclined" in faults, "tests.deck.shop" in faults, "said no" in faults) == (True, True, False)
     overview = (await viewer.open("")).html
-    assert re.search(r"has 3 messages; the last: \(its text needs the role operate\)", overview)
+    assert re.search(r"has 3 retired records; the oldest: \(its text needs the role operate\)", overview)
     assert not any(text in job + overview for text in ("no such mailbox", "said no"))
 
 

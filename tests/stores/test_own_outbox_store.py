@@ -116,12 +116,12 @@ async def test_a_harness_relays_it(kind):
 @pytest.mark.parametrize(
     ("command", "code", "said"),
     [
-        ("overview", 0, "Sources: broker (read)."),
-        ("explain a", 2, "Looked in: nothing."),
+        ("overview", 0, "outbox (not read)."),
+        ("explain a", 2, "was not read, as it is no OutboxKeeper."),
         ("outbox status", 2, "relays no outbox of a database"),
     ],
 )
-def test_the_commands_leave_it_out(kind, command, code, said, monkeypatch):
+def test_the_commands_say_that_they_leave_it_out(kind, command, code, said, monkeypatch):
     service = ModuleType("own_outbox_service")
     service.app = app_with(kind(record("a")), [])
     monkeypatch.setitem(sys.modules, service.__name__, service)

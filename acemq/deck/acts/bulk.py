@@ -99,8 +99,9 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
     if preview.ids:
         selection["id"] = [packed(each) for each in preview.ids]
     scope = {"most": most, "before": preview.scope.before, "more": 1 if preview.more else None}
+    none = f"No {act.thing} matches among those that were read" if preview.more else f"No {act.thing} matches"
     form = ActForm(
-        heading=f"{act.verb.capitalize()} {counted(most, act.thing)}" if most else f"No {act.thing} matches",
+        heading=f"{act.verb.capitalize()} {counted(most, act.thing)}" if most else none,
         lead=act.lead,
         button=f"{act.verb.capitalize()} {most}",
         to=address("acts", name, **selection, **visit.fields.only("explain"), **scope),

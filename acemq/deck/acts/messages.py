@@ -132,9 +132,10 @@ async def _correct_form(visit: Visit) -> ActForm:
         inputs.append(FORCE)
     opened = visit.fields.time("opened") or runtime_of(await visit.mq()).clock.now()
     sent = message.first_seen and message.first_seen.isoformat()
+    kept = "its id and headers" if message.forced_id is None else "its headers and a new id"
     return ActForm(
         heading=f"Correct {cut(message.id, 60)}",
-        lead="The message returns to the queue that it failed in, with its id and headers. Its present body is "
+        lead=f"The message returns to the queue that it failed in, with {kept}. Its present body is "
         f"deleted for good. The error was: {cut_error(message.error, 400) or 'not recorded'}",
         button="Correct and replay",
         to=address("acts", "correct-message", source=source, opened=opened.isoformat(), sent=sent),
@@ -161,7 +162,8 @@ async def _correct(visit: Visit) -> Response:
     async with visit.readings.turn("fetch"):
         kept_looks(visit).scans.clear()
         queue = await correction.replay(body, by=visit.actor, jobs=visit.audit_jobs, force=force)
-    said = f"The message is corrected, and replayed into {queue}. If it fails again, it comes back here."
+    renamed = f" with the new id {id}" if (id := correction.message.forced_id) else ""
+    said = f"The message is corrected, and replayed into {queue}{renamed}. If it fails again, it comes back here."
     return visit.done(_back(visit.fields), said)
 
 

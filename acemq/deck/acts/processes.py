@@ -11,19 +11,19 @@ from acemq.control.messages import HaltStatus, HeldKeyStatus
 from acemq.deck.acts.single import ActForm, SingleAct, check_words
 from acemq.deck.addresses import address, packed
 from acemq.deck.formats import cut
+from acemq.deck.stopped_bodies import bodies_of
 from acemq.deck.visit import Visit
-from acemq.ops.base.sources import SOURCE_LIMIT
 from acemq.ops.processes import control
 from acemq.ops.processes.control import NO_ANSWER_TEXT, ControlResult
-from acemq.ops.processes.stopped_messages import read_body_before_skip
 
 SKIP_WORDS = "skip 1"
 FORCE_WORDS = "force"
 _NOT_CONSUMED = "No process that has answered consumes this queue. Nothing was changed."
-_NOT_HALTED = "The partition is no longer halted at this message. Nothing was changed."
-_NOT_HELD = "No process holds a key at this message any more. Nothing was changed."
-_NOT_STOPPED_HERE = "No partition or key waits at this message any more. Nothing was changed."
-_NOT_STOPPED = "No reader is stopped at this offset any more. Nothing was changed."
+_NOT_HERE = "No process that has answered {}. It may have gone on, or its worker is stopped. Nothing was changed."
+_NOT_HALTED = _NOT_HERE.format("has a partition that is halted at this message")
+_NOT_HELD = _NOT_HERE.format("holds a key at this message")
+_NOT_STOPPED_HERE = _NOT_HERE.format("has a partition or key that waits at this message")
+_NOT_STOPPED = _NOT_HERE.format("has a reader that is stopped at this offset")
 MAX_OFFSET = 2**63 - 2
 
 
@@ -76,17 +76,18 @@ async def _force(visit: Visit) -> Response:
 async def _stop_named(visit: Visit) -> HaltStatus:
     name = visit.fields.required("queue")
     (partition, id) = _halt_named(visit)
-    processes = (await visit.snapshot()).processes
+    processes = (await visit.snapshot_of_broker()).processes
     skippable = (*processes.room_waits, *processes.held_keys, *processes.halts)
     stops = {(each.name, each.partition, each.message_id): each for each in skippable}
     if (halt := stops.get((name, partition, id))) is None:
-        raise HTTPException(409, _NOT_HALTED)
+        raise HTTPException(409, _NOT_STOPPED_HERE)
     return halt
 
 
 async def _skip_form(visit: Visit) -> ActForm:
     halt = await _stop_named(visit)
     name, partition, id = halt.name, halt.partition, halt.message_id
+    (body,) = await bodies_of(visit, (await visit.snapshot()).processes, [halt])
     ending = "parked" if halt.is_parked_by_skip else "dlq"
     return ActForm(
         heading=f"Skip 1 message of {name}, partition {partition}",
@@ -97,7 +98,7 @@ async def _skip_form(visit: Visit) -> ActForm:
         back=address("queues", "ordered", name),
         words=SKIP_WORDS,
         stop=halt,
-        body=await read_body_before_skip(visit.sources, halt, SOURCE_LIMIT, by=visit.actor),
+        body=body,
     )
 
 
@@ -121,7 +122,8 @@ async def _resume_reader(visit: Visit) -> Response:
 async def _skip_entry_form(visit: Visit) -> ActForm:
     stream = visit.fields.required("queue")
     offset = _offset_named(visit)
-    stops = (each for answer in (await visit.snapshot()).processes.answers for each in answer.stopped_readers)
+    processes = (await visit.snapshot_of_broker()).processes
+    stops = (each for answer in processes.answers for each in answer.stopped_readers)
     if (stop := next((each for each in stops if (each.stream, each.offset) == (stream, offset)), None)) is None:
         raise HTTPException(409, _NOT_STOPPED)
     return ActForm(

@@ -18,6 +18,7 @@ from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
 from acemq.jobs import TimelineEntry
 from acemq.ops.jobs.workflows import Fold
+from acemq.ops.processes.stopped_messages import StoppedBody
 
 
 class FormInput(msgspec.Struct, frozen=True):
@@ -49,8 +50,8 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     """Entries of a workflow that the operator is to see first."""
     stop: HaltStatus | None = None
     """The held or halted message that the operator is to see first."""
-    body: str | None = None
-    """Its body, if acemq has a copy."""
+    body: StoppedBody = StoppedBody()
+    """The body of that message."""
     warning: str | None = None
     """A risk of this act that its lead does not name."""
     present: PresentValue | None = None

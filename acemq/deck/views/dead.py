@@ -4,7 +4,7 @@ Views take turns: a message that one has fetched is hidden from the other. That 
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from contextlib import nullcontext
 from datetime import timedelta
 
@@ -14,11 +14,13 @@ from starlette.responses import Response
 from acemq.deck import kept_looks
 from acemq.deck.addresses import address
 from acemq.deck.fields import FILTER_FIELDS, WrongField
+from acemq.deck.readings import Snapshot
 from acemq.deck.responses import redirect
 from acemq.deck.visibility import check_search_of_contents
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.errors import AcemqError, ConfigurationError, PayloadStoreError
 from acemq.jobs.values import Fault, Place
+from acemq.ops.attention.entries import Entry
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 from acemq.ops.facts import MAX_BODY_BYTES, message_facts
 from acemq.ops.jobs.jobs import failed_steps_of
@@ -35,6 +37,7 @@ FETCH_LIMIT = timedelta(seconds=16)
 """Time limit for reading messages and requeueing them."""
 JOBS_GROUPED = 5_000
 FAULTS_SHOWN = 20
+_ABOUT_DEAD = ("dead letters", "dead jobs", "half done", "no answer", "unknown")
 
 
 async def show(visit: Visit) -> Response:
@@ -52,9 +55,11 @@ async def _show_faults(visit: Visit) -> Response:
     of_jobs = list[Fault]()
     depths = dict[str, int]()
     scans = dict[str, QueueScan]()
-    notes = list[str]()
+    notes = [note for name, note in visit.sources.unread if name == "job store"]
     silent = list[str]()
     uncounted = list[str]()
+    elsewhere = list[Entry]()
+    is_whole = not visit.sources.further_jobs
 
     async def read_jobs() -> None:
         of_jobs.extend(await visit.jobs.dead.faults(newest=JOBS_GROUPED))
@@ -70,24 +75,31 @@ async def _show_faults(visit: Visit) -> Response:
             for source in depths:
                 scanning.create_task(scan(source))
 
+    async def read_broker() -> None:
+        nonlocal is_whole
+        if not (visit.has("broker") or visit.sources.other_services):
+            return
+        found = await visit.snapshot()
+        silent.extend(each.detail for each in found.silence_of("broker"))
+        if (survey := found.overview.broker) is not None:
+            is_whole &= survey.has_all_counts
+            notes.extend(survey.notes)
+            uncounted.extend(survey.unread)
+            depths.update(kept_looks.depths_in(found))
+        elsewhere.extend(_of_other_services(found, depths))
+        if survey is not None:
+            await read("broker", read_messages, FETCH_LIMIT)
+
     async def read(name: SourceName, reader: Callable[[], Awaitable[None]], limit: timedelta) -> None:
         if not visit.has(name):
             return
-        if name == "broker":
-            found = await visit.snapshot()
-            silent.extend(each.detail for each in found.silence_of(name))
-            if found.overview.broker is None:
-                return
-            notes.extend(found.overview.broker.notes)
-            uncounted.extend(found.overview.broker.unread)
-            depths.update(kept_looks.depths_in(found))
         async with visit.readings.turn("fetch") if name == "broker" and depths else nullcontext():
             (reading,) = await read_each(visit.sources, {name: reader}, limit)
         if reading.status.state == "no answer":
             silent.append(f"{name}: {reading.status.detail}")
 
     _refuse_refresh(visit)
-    await asyncio.gather(read("broker", read_messages, FETCH_LIMIT), read("job store", read_jobs, SOURCE_LIMIT))
+    await asyncio.gather(read_broker(), read("job store", read_jobs, SOURCE_LIMIT))
     parts = [scans.get(source) or QueueScan(source, (), (), Extent(0, depth)) for source, depth in depths.items()]
     faults: list[MessageFault | Fault] = [*(fault for each in parts for fault in each.faults), *of_jobs]
     dead_jobs = sum(each.count for each in of_jobs)
@@ -100,10 +112,20 @@ async def _show_faults(visit: Visit) -> Response:
         unread={each.source: each.extent for each in parts if each.extent.unread},
         needing_force={fault.source for each in parts if each.needs_force for fault in each.faults},
         uncounted=uncounted,
+        is_whole=is_whole and not silent,
+        elsewhere=elsewhere[:PAGE_ROWS],
         notes=notes,
         silent=silent,
         grouped=JOBS_GROUPED if dead_jobs >= JOBS_GROUPED else None,
     )
+
+
+def _of_other_services(found: Snapshot, listed: Collection[str]) -> Iterator[Entry]:
+    """Yield their entries about dead letters and dead jobs, or about a source that could have some."""
+    for entry in found.overview.entries:
+        is_about_dead = entry.source != "outbox" and entry.what in _ABOUT_DEAD
+        if is_about_dead and entry.service != found.service and entry.subject not in listed:
+            yield entry
 
 
 async def _show_job_fault(visit: Visit) -> Response:

@@ -29,7 +29,7 @@ async def show_explanation(visit: Visit, id: str) -> Response:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")
     sources = visit.readings.for_page(visit.sources)
     async with visit.readings.turn("fetch"):
-        found = visible_to(visit.operator, await explain(sources, id, bodies=visit.sees_contents))
+        found = visible_to(visit.operator, await explain(sources, id, bodies=visit.sees_contents, by=visit.actor))
     parts = list(all_parts(found.parts))
     return visit.page(
         "explain.html",

@@ -5,26 +5,26 @@ from starlette.responses import Response
 
 from acemq.deck.charts import trend_chart
 from acemq.deck.queue_rows import queue_rows
-from acemq.deck.readings import Snapshot
+from acemq.deck.stopped_bodies import bodies_of
 from acemq.deck.visit import Visit
-from acemq.ops.base.sources import SOURCE_LIMIT
-from acemq.ops.processes.stopped_messages import read_bodies
+from acemq.ops.processes.held_keys import HeldKeys
 
 
 async def show_broker_queue(visit: Visit, name: str) -> Response:
-    found = await _snapshot_of_broker(visit)
+    found = await visit.snapshot_of_broker()
     rows = (each for each in queue_rows(found) if each.kind in ("broker", "ordered"))
     if (row := next((each for each in rows if name == each.name or name in each.parts), None)) is None:
         raise HTTPException(404, f"Neither the topology nor a process that has answered has a queue {name!r}.")
     names = row.parts or (row.name,)
     processes = found.processes
-    held = () if found.overview.broker is None else found.overview.broker.held.keys
+    held = HeldKeys() if found.overview.broker is None else found.overview.broker.held
     consumers = [(each.process, one) for each in processes.answers for one in each.consumers if one.queue in names]
     stops = [(each.process, one) for each in processes.answers for one in each.stopped_readers if one.stream == name]
     halts = visit.window([each for each in processes.halts if each.name == row.name], "halts_from", 10)
-    held_keys = visit.window([each for each in held if each.name == row.name], "held_from", 10)
+    held_keys = visit.window([each for each in held.keys if each.name == row.name], "held_from", 10)
     room_waits = visit.window([each for each in processes.room_waits if each.name == row.name], "waits_from", 10)
-    shown = [*halts.rows, *room_waits.rows, *held_keys.rows] if visit.sees_contents else []
+    owners = {each.partition: each.process for each in processes.partitions if each.name == row.name}
+    is_ordered = row.kind == "ordered"
     return visit.page(
         "broker_queue.html",
         row=row,
@@ -35,8 +35,12 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
         halts=halts,
         room_waits=room_waits,
         held_keys=held_keys,
-        bodies=await read_bodies(visit.sources, shown, SOURCE_LIMIT),
-        owners={each.partition: each.process for each in processes.partitions if each.name == row.name},
+        halt_bodies=await bodies_of(visit, processes, halts.rows),
+        wait_bodies=await bodies_of(visit, processes, room_waits.rows),
+        held_bodies=await bodies_of(visit, processes, held_keys.rows),
+        owners=owners,
+        silent_partitions=[each for number, each in enumerate(row.parts) if is_ordered and not owners.get(number)],
+        unread_keys=held.gap if is_ordered else None,
         stops=visit.window(stops, "stops_from", 10),
         partitions=visit.window([each for each in processes.partitions if each.name == row.name], "partitions_from"),
         numbers=found.broker_queues,
@@ -44,7 +48,7 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
 
 
 async def show_pipeline(visit: Visit, name: str) -> Response:
-    found = await _snapshot_of_broker(visit)
+    found = await visit.snapshot_of_broker()
     steps = [each for each in queue_rows(found) if each.pipeline == name]
     if not steps:
         raise HTTPException(404, f"Neither the App nor a process that has answered has a pipeline {name!r}.")
@@ -56,10 +60,3 @@ async def show_pipeline(visit: Visit, name: str) -> Response:
         asked_at=found.asked_at,
         trend_chart=trend_chart,
     )
-
-
-async def _snapshot_of_broker(visit: Visit) -> Snapshot:
-    found = await visit.snapshot()
-    for silence in found.silence_of("broker") if found.overview.broker is None else ():
-        raise HTTPException(503, silence.detail)
-    return found

@@ -39,6 +39,7 @@ async def show_workers(visit: Visit) -> Response:
     read, found = await asyncio.gather(reading, of_broker())
     store = next((each.value for each in read if each.value), _StoreWorkers([], set(), [], None))
     silent = [f"job store: {each.status.detail}" for each in read if each.status.state == "no answer"]
+    survey = found.overview.broker if found else None
     return visit.page(
         "workers.html",
         silent=[*silent, *(each.detail for each in (found.silence_of("broker") if found else ()))],
@@ -46,5 +47,6 @@ async def show_workers(visit: Visit) -> Response:
         live=store.live,
         breakers=visit.window(store.breakers, "breakers_from"),
         store_now=store.now,
-        processes=visit.window(found.processes.answers, "processes_from") if found and found.overview.broker else None,
+        processes=visit.window(survey.processes.answers, "processes_from") if survey else None,
+        notes=survey.notes if survey else (),
     )

@@ -4,4 +4,5 @@ overview.py   reads the sources, and sorts the entries      entries.py   the val
 broker.py, jobs.py, sagas.py, schedules.py, outbox.py       the entries of each source
 progress.py                                                 work in a broker that does not advance
 health.py                                                   what else the processes report
+services.py                                                 one list for several services
 """

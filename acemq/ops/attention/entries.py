@@ -1,12 +1,13 @@
-"""An entry of the attention list, and its next step."""
+"""The attention list, its entries, and their next steps."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
-from typing import Literal
+from typing import Literal, get_args
 
 import msgspec
 
-from acemq.ops.base.sources import SourceName
+from acemq.ops.base.sources import SourceName, SourceStatus
+lazy from acemq.ops.processes.broker_survey import BrokerSurvey
 
 type What = Literal[
     "no answer",
@@ -57,6 +58,8 @@ class Entry(msgspec.Struct, frozen=True):
     age: timedelta | None = None
     quoted_error: str = ""
     """The part of `detail` that is the text of an error. The Deck hides it from the role `view`."""
+    service: str | None = None
+    """In a list of several services, the one whose commands and pages lead on."""
 
     @property
     def level(self) -> Literal["stopped", "watch"]:
@@ -71,3 +74,30 @@ class Findings(msgspec.Struct, frozen=True):
     """Notes on the checks that were left out."""
     holds: tuple[str, ...] = ()
     """Sentences on the groups that wait for their rate. They need no operator."""
+
+    @property
+    def is_whole(self) -> bool:
+        return not self.notes and all(each.what not in ("no answer", "unknown") for each in self.entries)
+
+
+class Overview(msgspec.Struct, frozen=True):
+    """The entries that need attention, and how completely their sources were read."""
+
+    entries: tuple[Entry, ...]
+    """The most urgent kind first."""
+    sources: tuple[SourceStatus, ...]
+    notes: tuple[str, ...]
+    """Notes on the checks that were left out."""
+    broker: BrokerSurvey | None = None
+    """The broker's queues and processes, if it has answered. Of several services, that of the one that was asked."""
+    holds: tuple[str, ...] = ()
+    """Sentences on the groups that wait for their rate. They need no operator."""
+
+    @property
+    def is_whole(self) -> bool:
+        """Only then does a list without entries mean that all is well."""
+        return all(each.is_whole for each in self.sources)
+
+
+def by_urgency(entries: Iterable[Entry]) -> tuple[Entry, ...]:
+    return tuple(sorted(entries, key=lambda entry: get_args(What.__value__).index(entry.what)))

@@ -4,45 +4,35 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from functools import partial
-from typing import get_args
+from typing import NamedTuple
 
-import msgspec
 from msgspec.structs import replace
 
 from acemq.core.clock import Duration, check_duration
 from acemq.jobs import Jobs
 from acemq.ops.attention.broker import broker_findings
-from acemq.ops.attention.entries import Entry, Findings, NextStep, What
+from acemq.ops.attention.entries import Entry, Findings, NextStep, Overview, by_urgency
 from acemq.ops.attention.health import unhealthy_entries
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.outbox import outbox_findings
 from acemq.ops.attention.schedules import ScheduleCheck, schedule_findings
+from acemq.ops.attention.services import joined_overview
 from acemq.ops.base.sources import (
     SOURCE_LIMIT,
-    Reading,
     SourceName,
     Sources,
     SourceStatus,
     read_each,
     read_outboxes,
 )
-from acemq.ops.processes.broker_survey import BrokerSurvey, read_broker
+from acemq.ops.processes.broker_survey import read_broker
 
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 
 
-class Overview(msgspec.Struct, frozen=True):
-    """The entries that need attention, and how completely their sources were read."""
-
-    entries: tuple[Entry, ...]
-    """The most urgent kind first."""
-    sources: tuple[SourceStatus, ...]
-    notes: tuple[str, ...]
-    """Notes on the checks that were left out."""
-    broker: BrokerSurvey | None = None
-    """The broker's queues and processes, if it has answered."""
-    holds: tuple[str, ...] = ()
-    """Sentences on the groups that wait for their rate. They need no operator."""
+class _Answer(NamedTuple):
+    status: SourceStatus
+    findings: Findings
 
 
 async def read_overview(
@@ -53,59 +43,76 @@ async def read_overview(
     waits_in_full: bool = False,
     joins_partitions: bool = True,
 ) -> Overview:
-    """Read each source for at most `within`. One that fails becomes an entry. No message is fetched.
+    """Read each source for at most `within`, also in `other_services`. One that fails becomes an entry.
 
-    `check_schedules` lets a caller that reads often keep this part, which takes the most calls. `waits_in_full`: for
-    processes, also when no consumer is missing. The broker has `within` for connecting, and again for being read.
+    No message is fetched. The broker has `within` for connecting, and again for being read.
+    `check_schedules` lets a caller that reads often keep this part, which takes the most calls.
+    `waits_in_full`: for processes, also when no consumer is missing.
     `joins_partitions`: the dead letters of an ordered queue have one entry, instead of one for each partition.
     """
-    within = check_duration("within", within)
+    limit = check_duration("within", within)
+    services = sorted(sources.services, key=lambda each: each is not sources)
+    found = await asyncio.gather(
+        *(_read_service(each, limit, check_schedules, waits_in_full, joins_partitions) for each in services)
+    )
+    return joined_overview(services, found) if sources.other_services else found[0]
+
+
+async def _read_service(
+    sources: Sources, within: timedelta, check_schedules: ScheduleCheck, waits_in_full: bool, joins_partitions: bool
+) -> Overview:
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
-    broker, readings, outboxes, further = await asyncio.gather(
+    broker, job_store, outboxes, further = await asyncio.gather(
         read_broker(sources, within, waits_in_full=waits_in_full),
         read_each(sources, readers, within),
         read_outboxes(sources, outbox_findings, within),
         _read_further_jobs(sources, within),
     )
     survey = None if broker is None else broker.value
+    answers = list[_Answer]()
     if broker is not None:
         findings = None if survey is None else broker_findings(survey, sources, joins_partitions=joins_partitions)
-        readings.insert(0, Reading(broker.status, findings))
-    found = [each.value or _without_findings(each.status, {}) for each in readings]
-    for outbox, reading in outboxes:
-        readings.append(reading)
-        found.append(reading.value or _without_findings(reading.status, outbox.options))
-    found += further
-    entries = [entry for each in found for entry in each.entries]
+        answers.append(_answer(broker.status, findings))
+    answers += [_answer(each.status, each.value) for each in job_store]
+    answers += [_answer(reading.status, reading.value, outbox.options) for outbox, reading in outboxes]
+    for name, note in sources.unread:
+        if name == "outbox":  # The job stores that a search leaves out are read here.
+            answers.append(_Answer(SourceStatus(name, "not read"), Findings(notes=(note,))))
+    answers += further
+    entries = [entry for each in answers for entry in each.findings.entries]
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
-    entries.sort(key=lambda entry: get_args(What.__value__).index(entry.what))
-    notes = tuple(note for each in found for note in each.notes)
-    holds = tuple(hold for each in found for hold in each.holds)
-    return Overview(tuple(entries), tuple(dict.fromkeys(each.status for each in readings)), notes, survey, holds)
+    statuses = tuple(dict.fromkeys(each.status for each in answers))
+    notes = tuple(note for each in answers for note in each.findings.notes)
+    holds = tuple(hold for each in answers for hold in each.findings.holds)
+    return Overview(by_urgency(entries), statuses, notes, survey, holds)
 
 
-async def _read_further_jobs(sources: Sources, within: timedelta) -> list[Findings]:
+async def _read_further_jobs(sources: Sources, within: timedelta) -> list[_Answer]:
     """Commands and pages work on one job store, so each entry of another leads to the overview of that store."""
 
-    async def read(number: int, jobs: Jobs, name: str | None) -> Findings:
+    async def read(number: int, jobs: Jobs, name: str | None) -> _Answer:
         (reading,) = await read_each(sources, {"job store": partial(job_findings, jobs, schedule_findings)}, within)
-        found = reading.value or _without_findings(reading.status, {})
+        status, found = _answer(reading.status, reading.value)
         store = name or f"job store {number} of the App"
         step = NextStep("overview", options={"--app": name} if name else {"--jobs": "URL"})
         entries = (
             replace(each, subject=store, detail=f"In {store}: {each.detail}", next_step=step) for each in found.entries
         )
         notes, holds = (tuple(f"In {store}: {text}" for text in texts) for texts in (found.notes, found.holds))
-        return Findings(tuple(entries), notes, holds)
+        return _Answer(status, Findings(tuple(entries), notes, holds))
 
     return await asyncio.gather(*(read(number, *each) for number, each in enumerate(sources.further_jobs, 2)))
 
 
-def _without_findings(status: SourceStatus, options: Mapping[str, str]) -> Findings:
+def _answer(status: SourceStatus, findings: Findings | None, options: Mapping[str, str] = frozendict()) -> _Answer:
+    """`options`: those with which a command selects the source."""
+    if findings is not None:
+        return _Answer(status if findings.is_whole else status.in_part(), findings)
     if status.state == "absent":
-        return Findings()
+        return _Answer(status, Findings())
     name = status.name
-    return Findings((Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name], (), options)),))
+    silence = Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name], (), options))
+    return _Answer(status, Findings((silence,)))

@@ -15,6 +15,8 @@ log = logging.getLogger("acemq.audit")
 RECORD_SECONDS = 3.0
 """Longest wait for the job store."""
 MAX_TARGET_CHARS = 255
+CORRECTION = "correct_message"
+"""The action of a correction, which `explain` looks for."""
 
 
 async def audit_act(

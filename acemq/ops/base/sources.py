@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
+from acemq._util.inspection import implements
 from acemq._util.urls import without_secrets
 from acemq.core.clock import convert_durations
 from acemq.core.security import redact_user
 from acemq.engine.telemetry import text_of
 from acemq.errors import SchemaMissingError, TopologyError
+from acemq.stores import OutboxKeeper
 from acemq.stores.outbox_names import outbox_names
 
 if TYPE_CHECKING:
@@ -21,10 +23,11 @@ if TYPE_CHECKING:
     from acemq.core.topology import Topology
     from acemq.jobs import Jobs
     from acemq.mq import AceMQ
-    from acemq.stores import OutboxKeeper
 
 
 type SourceName = Literal["broker", "job store", "outbox"]
+type Coverage = Literal["read", "read in part", "not read"]
+"""Only what is `read` can show that something is absent, done or fine."""
 
 SOURCE_LIMIT = timedelta(seconds=3)
 LATE_BROKER_SECONDS = 7
@@ -53,7 +56,7 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     if_present: frozenset[SourceName] = frozenset()
     """Stores that count only if the database has their tables."""
     unread: tuple[tuple[SourceName, str], ...] = ()
-    """The stores of an `App` that a search leaves out, each with a sentence that says how to read it."""
+    """The stores of an `App` that a search leaves out, each with a sentence that says so."""
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s; less with a short limit, up to 6 s with a long one."""
     expected_answers: int | None = None
@@ -62,10 +65,15 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     service: str | None = None
     """The name of the service that has these sources, if there are `other_services`."""
     other_services: tuple[Sources, ...] = ()
-    """`explain` follows an id through these, too."""
+    """The overview and `explain` read these, too."""
 
     def __post_init__(self) -> None:
         convert_durations(self, "answer_wait", zero=True, optional=True)
+
+    @property
+    def names_queues(self) -> bool:
+        """Whether the queues of the broker are known while no process answers."""
+        return self.topology is not None or bool(self.queues)
 
     @property
     def services(self) -> list[Sources]:
@@ -83,17 +91,33 @@ class NamedOutbox(msgspec.Struct, frozen=True):
 
 
 class SourceStatus(msgspec.Struct, frozen=True):
-    """Whether a source was read."""
+    """How much of a source was read."""
 
     name: SourceName
-    state: Literal["read", "no answer", "absent"]
-    """`absent`: the database does not have its tables, and need not."""
+    state: Coverage | Literal["no answer", "absent"]
+    """`not read`: it was not asked. `absent`: the database does not have its tables, and need not."""
     detail: str = ""
+    service: str | None = None
+    """The one of several services that has it."""
+
+    @property
+    def is_whole(self) -> bool:
+        return self.state in ("read", "absent")
+
+    def in_part(self) -> SourceStatus:
+        """Return the status of this source after a reader has left out some of it."""
+        return msgspec.structs.replace(self, state="read in part") if self.state == "read" else self
 
 
 class Reading[T](msgspec.Struct, frozen=True):
     status: SourceStatus
     value: T | None = None
+
+
+def unread_outbox(store: object) -> tuple[SourceName, str]:
+    """Return the item of `Sources.unread` for an outbox that an `App` relays, and that an operator cannot query."""
+    reason = "it is no DbOutboxStore" if implements(store, OutboxKeeper) else "it is no OutboxKeeper"
+    return "outbox", f"The outbox in {type(store).__name__} was not read, as {reason}."
 
 
 async def read_each[T](

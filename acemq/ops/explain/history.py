@@ -1,7 +1,7 @@
 """The values of which an explanation consists."""
 
 from collections.abc import Mapping
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
@@ -20,6 +20,8 @@ MAX_MATCHES = 20
 """Most messages of a key, dead letters or jobs that are shown from one place."""
 OPTIONAL_SHARE = 0.1
 """Share of the time limit for rows that are older than the id, and can only have the same text as their key."""
+CLOCK_MARGIN = timedelta(minutes=1)
+"""The clock of a sender may be ahead of that of the job store."""
 MAX_NAMED_QUEUES = 8
 DELETED_RECORDS_TEXT = "An outbox deletes a published record after a time."
 DELETED_JOBS_TEXT = "Ended jobs are deleted after a time. A tracked message needs its task in the app or a worker."

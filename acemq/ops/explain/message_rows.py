@@ -12,7 +12,7 @@ from acemq.ops.explain.parts import PartOutcome
 
 
 class MessageRow(msgspec.Struct, frozen=True, kw_only=True, eq=False):
-    """An outbox record, a dead letter or a held message. A halt counts as a row without headers and body."""
+    """An outbox record, a dead letter or a held message. A halt counts as a row without headers."""
 
     source: Literal["outbox", "dead letter", "ordered queue"]
     id: str
@@ -22,6 +22,8 @@ class MessageRow(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """The queue or partition that it was sent to or has failed in. With an exchange, this is the routing key."""
     headers: Headers = {}
     body: bytes | None = None
+    is_cut: bool = False
+    """Whether `body` is only a beginning."""
     content_type: str | None = None
     key: str | None = None
     written_at: datetime | None = None

@@ -14,9 +14,12 @@ from msgspec.structs import replace
 from acemq._util.inspection import implements
 from acemq.core import headers as h
 from acemq.core.envelope import correlation_id_in, to_millis
+from acemq.ops.attention.entries import NextStep
 from acemq.ops.base.sources import NamedOutbox, reason_of
 from acemq.ops.explain.history import MAX_MATCHES, OPTIONAL_SHARE, SourceResult
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outbox import message_id_of, result_of_records
+from acemq.ops.messages.dead_letters import MAX_MESSAGES
 from acemq.stores.outbox import LINKING_HEADERS, OutboxKeeper, OutboxTable, PlacedRecord
 
 WINDOW_RECORDS = 50_000
@@ -37,6 +40,8 @@ class OutboxSearch:
         self._gaps: list[str] = []
         self._other_ids: set[str] = set()
         """The ids of messages that were found in other outboxes."""
+        self._retired_before: dict[str, str] = {}
+        """For the id of a waiting message, the retired record that holds up its key."""
 
     @property
     def keep(self) -> timedelta | None:
@@ -99,6 +104,36 @@ class OutboxSearch:
         except Exception as error:
             reason = reason_of(error, self._seconds)
             self._unsearched.append(f"The newest records of outbox {self._outbox.name} may be missing: {reason}")
+
+    async def find_retired(self) -> None:
+        """Find the retired records behind which the found ones wait."""
+        pending = (each.record for each in self._found.values() if each.ended_at is None)
+        waiting = [each for each in pending if each.key is not None]
+        if not waiting:
+            return
+        try:
+            async with asyncio.timeout(self._seconds):
+                retired = await self._outbox.store.retired(MAX_MESSAGES)
+        except Exception as error:
+            reason = reason_of(error, self._seconds)
+            self._unsearched.append(f"The retired records of outbox {self._outbox.name} were not read: {reason}")
+            return
+        oldest = {each.key: each for each in reversed(retired)}
+        for record in waiting:
+            if (first := oldest.get(record.key)) is not None and first.created_at <= record.created_at:
+                self._retired_before[message_id_of(record)] = first.id
+
+    def with_retired_records(self, result: SourceResult) -> SourceResult:
+        """Return a result whose waiting records lead to what `find_retired` has found."""
+
+        def led_on(row: MessageRow) -> MessageRow:
+            if row.outcome.state != "in outbox" or (id := self._retired_before.get(row.id)) is None:
+                return row
+            step = NextStep("outbox retired", (id,), self._outbox.options)
+            outcome = replace(row.outcome, note=f"it waits behind the retired record {id}", next_step=step)
+            return replace(row, outcome=outcome)
+
+        return replace(result, rows=tuple(map(led_on, result.rows)))
 
     async def _find_text(self, store: OutboxTable) -> None:
         """Records from before the id's own can only have the same text as their key or correlation id."""

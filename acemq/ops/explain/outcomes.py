@@ -16,8 +16,10 @@ from acemq.control.messages import HaltStatus
 from acemq.core.claims.claim_fingerprints import doubt_about, note_of
 from acemq.core.claims.identity import Claimant
 from acemq.core.claims.replay_marks import LATE_REPEAT, OTHER_BODY, doubt_of
+from acemq.jobs.values import AuditRecord
 from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
+from acemq.ops.base.sources import Coverage
 from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.parts import PartOutcome
 from acemq.ops.explain.receivers import Receivers
@@ -28,6 +30,10 @@ if TYPE_CHECKING:
     from acemq.stores.sql.claims.rows import StoredClaim
 
 _NOT_REACHED = PartOutcome("not reached", "not reached", "Not reached")
+_UNSEARCHED_LETTERS: Mapping[Coverage, str] = {
+    "read in part": "the dead letters were searched only in part",
+    "not read": "the dead letters were not searched",
+}
 
 
 class Evidence(msgspec.Struct, frozen=True):
@@ -44,6 +50,8 @@ class Evidence(msgspec.Struct, frozen=True):
     now: datetime
     is_complete: bool
     """Whether every outbox was searched to its end, so that a missing record means something."""
+    dead_letters: Coverage
+    corrections: Sequence[AuditRecord]
 
     def outcomes_of(self, message: SentMessage) -> list[PartOutcome]:
         """Return the outcome of each visit."""
@@ -61,6 +69,11 @@ class Evidence(msgspec.Struct, frozen=True):
         claim = self._claim_of(QueueVisit(name=queue, queue=queue, id=id))
         return claim is not None and claim.state != "expired"
 
+    def may_have_other_body(self, visit: QueueVisit, outcome: PartOutcome) -> bool:
+        """Whether the message has failed before or had another body, so that its outbox record may be out of date."""
+        has_doubt = visit.failed_row is not None or outcome.state in ("refused", "other body")
+        return has_doubt or self._correction_of(visit) is not None
+
     def service_of(self, visit: QueueVisit, outcome: PartOutcome) -> str | None:
         """Return the service that has to act next: that of a record which is not published, or that of the handler."""
         record = _latest_record(visit)
@@ -71,6 +84,11 @@ class Evidence(msgspec.Struct, frozen=True):
         handlers = self.receivers.services_of(visit.queue)
         owners = [each for each in handlers if each in finders] or handlers
         return owners[0] if owners else finders.pop() if len(finders) == 1 else None
+
+    def _correction_of(self, visit: QueueVisit) -> AuditRecord | None:
+        of_id = (each for each in self.corrections if visit.id in each.sample)
+        by_queue = ((self.receivers.declared_name(each.target.rpartition(".")[0]), each) for each in of_id)
+        return next((each for queue, each in by_queue if queue == visit.queue), None)
 
     def _of_steps(self, message: SentMessage, proven: Sequence[PartOutcome | None]) -> list[PartOutcome]:
         last = max(at for at, visit in enumerate(message.visits) if visit.rows or proven[at])
@@ -112,6 +130,9 @@ class Evidence(msgspec.Struct, frozen=True):
             elif LATE_REPEAT in doubts and (ended := self.claims.get(visit.claim_key)) and ended.state == "handled":
                 when = f"this id was handled at {ended.at:%Y-%m-%d %H:%M} UTC"
                 outcome = replace(outcome, note="; ".join(filter(None, (outcome.note, when))))
+            if outcome.stop is not None and failed.queue in self.silent_partitions:
+                note = "; ".join(filter(None, (outcome.note, "no process has answered for its partition")))
+                outcome = replace(outcome, note=note, stop=replace(outcome.stop, has_process=False))
             # Several services may have read the same letter.
             letters = [each for each in kept if each.source == "dead letter" and each.service == failed.service]
             if more := sum(each is not failed for each in letters):
@@ -143,7 +164,7 @@ class Evidence(msgspec.Struct, frozen=True):
             case "running":
                 return PartOutcome("running", "under way", f"Running in {visit.queue}", claim.at)
             case "refused":
-                return _refused(visit, claim, record)
+                return _refused(visit, claim, record, self.dead_letters)
             case "handled":
                 return self._handled(visit, claim, record)
 
@@ -153,12 +174,16 @@ class Evidence(msgspec.Struct, frozen=True):
         if record is None or record.body is None:
             return handled
         is_later = _is_later(claim, record)
-        if claim.note is not None and not is_opaque(record.body):
-            if claim.note == note_of(record.body):
-                return handled if is_later else replace(handled, note="by an earlier send of it")
+        is_comparable = claim.note is not None and not is_opaque(record.body)
+        if is_comparable and claim.note == note_of(record.body):
+            return handled if is_later else replace(handled, note="by an earlier send of it")
+        if is_later and (correction := self._correction_of(visit)) is not None:
+            note = f"handled after a correction by {correction.by}"
+            return replace(handled, summary=f"Handled after a correction in {visit.queue}", note=note)
+        if is_comparable:
             other = PartOutcome("other body", "unknown", f"Claimed with another body in {visit.queue}", claim.at)
             if is_later:
-                note = "its claim is for this id with another body: a correction, or a message that came first"
+                note = "its claim is for another body: a message that came first, or a correction without an audit"
                 return replace(other, note=note)
             forced = doubt_about(note_of(record.body)).forced_id(visit.id)
             note = (
@@ -188,6 +213,9 @@ class Evidence(msgspec.Struct, frozen=True):
         if record.queue in self.silent_partitions:
             note = f"no process has answered for {record.queue}, so it may be halted there"
             return PartOutcome("not handled", "under way", f"Not handled in {visit.queue}", record.outcome.at, note)
+        if unsearched := _UNSEARCHED_LETTERS.get(self.dead_letters):
+            note = f"it may have failed, as {unsearched}"
+            return PartOutcome("not handled", "under way", f"Not handled in {visit.queue}", record.outcome.at, note)
         note = "it is in its queue, runs now, or waits for a retry"
         if is_event:  # The bindings are those of today.
             note += ", unless its group began later and never got it"
@@ -203,7 +231,7 @@ class Evidence(msgspec.Struct, frozen=True):
         if handler.is_stream:
             return "the readers of a stream are not followed"
         if (claiming := receivers.claiming_of(visit.queue, visit.type)) is None:
-            return "its handler has no `once`, and has left no claim"
+            return "its handler has no `once` to record its end"
         if not claiming.has_default_key:
             return "its handler claims a key of its own, which the id does not tell"
         if claiming.may_choose_tenant:
@@ -229,15 +257,13 @@ def _is_later(claim: StoredClaim, record: MessageRow) -> bool:
     return record.written_at is None or claim.at >= record.written_at
 
 
-def _refused(visit: QueueVisit, claim: StoredClaim, record: MessageRow | None) -> PartOutcome | None:
+def _refused(visit: QueueVisit, claim: StoredClaim, record: MessageRow | None, letters: Coverage) -> PartOutcome | None:
     """`None`: the refusal is that of another message with this id, and does not hold for this one."""
     assert claim.refusal is not None
     if record is not None and record.body is not None:
         claimant = Claimant(visit.queue, visit.id, record.body, record.headers, None)
         if not claim.refusal.holds_for(claimant):
             return None
-    note = (
-        f"it has failed ({claim.refusal.how}), and no dead letter was found; "
-        "it was purged, unless a replay is just under way"
-    )
+    found = _UNSEARCHED_LETTERS.get(letters, "is not among the dead letters; a replay or a purge may have taken it")
+    note = f"it has failed ({claim.refusal.how}), and {found}"
     return PartOutcome("refused", "stopped", f"Failed in {visit.queue}, and not handled since", claim.at, note)

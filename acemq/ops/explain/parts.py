@@ -42,6 +42,8 @@ class OrderedStop(msgspec.Struct, frozen=True):
     queue: str
     partition: int
     message_id: str
+    has_process: bool = True
+    """False: no process has answered for the partition, so none would hear of a repair."""
 
 
 class TreePart(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,6 +62,8 @@ class TreePart(msgspec.Struct, frozen=True, kw_only=True):
     """An excerpt. `None`: acemq has no copy, the part above has the same one, or bodies are not shown."""
     body: str | None = None
     """The whole body of a held or halted message, which has no other page."""
+    is_as_sent: bool = False
+    """Whether `payload` and `body` are those of the outbox, while the handler may have got others."""
     began_at: datetime | None = None
     outcome: PartOutcome | None = None
     """`None`: the part is a group."""

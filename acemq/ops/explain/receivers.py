@@ -45,6 +45,10 @@ class Receivers:
         """Return the services that have a handler for this queue. A single service has no name."""
         return [name for name, queues in self._handled_by.items() if self.declared_name(queue) in queues]
 
+    def owners_of(self, queue: str) -> list[str | None]:
+        """Return the `services_of` a queue, or of the one whose failed messages it has."""
+        return self.services_of(queue.rpartition(".")[0] if queue.endswith(DEAD_LETTER_SUFFIXES) else queue)
+
     def service_of_task(self, task: str, found_in: str | None) -> str | None:
         """Return the service that has this task, by preference the one in whose store the job was found."""
         owners = [name for name, tasks in self._tasks_of.items() if task in tasks]

@@ -1,19 +1,22 @@
 """Asks the sources of one service, and keeps what they have found."""
 
 import asyncio
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from datetime import timedelta
 from functools import partial
 
 from msgspec.structs import replace
 
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
-from acemq.ops.base.sources import Sources, SourceStatus, read_each, read_outboxes
-from acemq.ops.explain.broker import records_of_halts, results_in_broker
+from acemq.jobs.values import Actor
+from acemq.ops.base.sources import Coverage, SourceName, Sources, SourceStatus, read_each, read_outboxes
+from acemq.ops.explain.broker import records_of_halts, results_of_dead_letters, results_of_processes
 from acemq.ops.explain.claims import FoundClaims, read_claims
+from acemq.ops.explain.corrections import FoundCorrections, read_corrections
 from acemq.ops.explain.held import results_of_held_keys
 from acemq.ops.explain.history import Leads, SourceResult
 from acemq.ops.explain.jobs import result_of_enqueued_jobs, result_of_job, result_of_related_jobs
+from acemq.ops.explain.message_rows import MessageRow
 from acemq.ops.explain.outbox import result_of_record
 from acemq.ops.explain.outbox_search import OutboxSearch
 from acemq.ops.explain.receivers import Receivers
@@ -26,9 +29,11 @@ class ServiceSearch:
 
     def __init__(self, sources: Sources, id: str, within: timedelta) -> None:
         self.sources, self._id, self._within = sources, id, within
-        self.statuses: list[SourceStatus] = []
         self.outboxes: list[OutboxSearch] = []
         self.claims = FoundClaims({}, (), SourceResult(source="outbox", looked=()))
+        self.corrections = FoundCorrections()
+        self.dead_letters: Coverage = "not read"
+        self._answered: list[SourceStatus] = []
         self._survey: BrokerSurvey | None = None
         self._of_job: SourceResult | None = None
         self._older: list[SourceResult] = []
@@ -38,7 +43,18 @@ class ServiceSearch:
     @property
     def results(self) -> list[SourceResult]:
         found = [*self._older, *(each.result for each in self.outboxes), *self._later]
+        for outbox in self.outboxes:
+            found = [outbox.with_retired_records(each) for each in found]
         return found if (service := self.sources.service) is None else [_of_service(each, service) for each in found]
+
+    @property
+    def statuses(self) -> list[SourceStatus]:
+        """How much of each source the search has seen so far."""
+        cut = {each.source for each in self.results if each.unsearched}
+        statuses = [each.in_part() if each.name in cut else each for each in self._answered]
+        asked = {each.name for each in statuses}
+        statuses += [SourceStatus(name, "not read") for name, _ in self.sources.unread if name not in asked]
+        return [replace(each, service=self.sources.service) for each in statuses]
 
     @property
     def processes(self) -> Processes:
@@ -55,8 +71,7 @@ class ServiceSearch:
 
     @property
     def has_all_records(self) -> bool:
-        is_silent = any(each.name == "outbox" and each.state != "read" for each in self.statuses)
-        return not is_silent and not any(each.result.unsearched for each in self.outboxes)
+        return all(each.state == "read" for each in self.statuses if each.name == "outbox")
 
     @property
     def keep(self) -> timedelta | None:
@@ -71,8 +86,8 @@ class ServiceSearch:
             read_broker(sources, within, waits_in_full=False),
             read_each(sources, {"job store": partial(result_of_job, sources.jobs, id)} if sources.jobs else {}, within),
         )
-        self.statuses += [reading.status for _, reading in outboxes]
-        self.statuses += [each.status for each in (broker, *job_store) if each is not None]
+        self._answered += [reading.status for _, reading in outboxes]
+        self._answered += [each.status for each in (broker, *job_store) if each is not None]
         self._older += [reading.value for _, reading in outboxes if reading.value is not None]
         self.outboxes += [OutboxSearch(each, id, within) for each, reading in outboxes if reading.value is not None]
         self._survey = None if broker is None else broker.value
@@ -84,27 +99,35 @@ class ServiceSearch:
         self._older = [replace(each, gaps=()) for each in self._older]
         self._later += [self._of_job, await result_of_enqueued_jobs(self.sources.jobs, self._of_job, self._within)]
 
-    async def search_broker(self, leads: Callable[[], Leads], receivers: Receivers) -> None:
-        """`leads` returns what has been found so far, which each question adds to."""
+    async def search_broker(self, leads: Callable[[], Leads], receivers: Receivers, by: Actor | None) -> None:
+        """`leads` returns what has been found so far, which each question adds to. `by`: see `results_of_processes`."""
         sources, survey, within = self.sources, self._survey, self._within
         if sources.broker is None and self.outboxes:
-            self._note("No broker is named, so dead letters were not searched.")
+            self._note("broker", "No broker is named, so dead letters were not searched.")
         if sources.broker is not None and survey is not None:
             self._older += await records_of_halts(survey, sources, leads(), within)
             self._later += await results_of_held_keys(survey, sources, leads(), receivers, within)
-            self._later += await results_in_broker(await sources.broker(), survey, sources, leads(), receivers)
+            known = leads()
+            self._later += await results_of_processes(survey, sources, known, within, by)
+            letters = await results_of_dead_letters(await sources.broker(), survey, sources, known, receivers)
+            self._later += letters
+            self.dead_letters = "read in part" if any(each.unsearched for each in letters) else "read"
 
     async def read_claims(self, keys: Collection[str]) -> None:
         self.claims = await read_claims(self.sources, keys, self._within)
         self._later.append(self.claims.result)
 
-    async def find_related_jobs(self, leads: Leads) -> None:
-        if self.sources.jobs is not None and SourceStatus("job store", "read") in self.statuses:
-            self._later.append(await result_of_related_jobs(self.sources.jobs, leads, self._within))
-        self._note(*(note for _, note in self.sources.unread))
+    async def search_job_store(self, leads: Leads, rows: Sequence[MessageRow]) -> None:
+        """`rows`: those of all services, as the audit of each may have a correction."""
+        if (jobs := self.sources.jobs) is not None and SourceStatus("job store", "read") in self._answered:
+            self._later.append(await result_of_related_jobs(jobs, leads, self._within))
+            self.corrections = await read_corrections(jobs, rows, self._within)
+            self._later.append(self.corrections.result)
+        for name, note in self.sources.unread:
+            self._note(name, note)
 
-    def _note(self, *unsearched: str) -> None:
-        self._later.append(SourceResult(source="broker", looked=(), unsearched=unsearched))
+    def _note(self, source: SourceName, unsearched: str) -> None:
+        self._later.append(SourceResult(source=source, looked=(), unsearched=(unsearched,)))
 
 
 def _of_service(result: SourceResult, service: str) -> SourceResult:

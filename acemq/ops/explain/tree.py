@@ -51,7 +51,7 @@ def branch_of(message: SentMessage, evidence: Evidence, text: str) -> TreeBranch
     single: _Kind = "message" if failed_in is None else "notice"
     kind = _KINDS_OF_MEMBERS.get(message.kind, single)
     members = [
-        replace(_part(kind, visit, outcome), service=evidence.service_of(visit, outcome))
+        replace(_part(kind, visit, outcome, evidence), service=evidence.service_of(visit, outcome))
         for visit, outcome in zip(message.visits, evidence.outcomes_of(message), strict=True)
     ]
     causes: tuple[str | None, ...]
@@ -74,7 +74,7 @@ def _with_headers(rows: Iterable[MessageRow]) -> MessageRow | None:
     return next((each for each in rows if each.headers), None)
 
 
-def _part(kind: _Kind, visit: QueueVisit, outcome: PartOutcome) -> TreePart:
+def _part(kind: _Kind, visit: QueueVisit, outcome: PartOutcome, evidence: Evidence) -> TreePart:
     """Show the body of the row that has failed, which may differ from that in the outbox."""
     records = (each for each in reversed(visit.rows) if each.source == "outbox")
     shown = next((each for each in (visit.failed_row, *records) if each and each.body is not None), None)
@@ -89,8 +89,9 @@ def _part(kind: _Kind, visit: QueueVisit, outcome: PartOutcome) -> TreePart:
     )
     if shown is None or shown.body is None:
         return part
-    body = None if outcome.stop is None else whole_body(shown.body, shown.content_type)
-    return replace(part, payload=excerpt(shown.body, shown.content_type), body=body)
+    body = None if outcome.stop is None else whole_body(shown.body, shown.content_type, is_cut=shown.is_cut)
+    is_as_sent = shown.source == "outbox" and evidence.may_have_other_body(visit, outcome)
+    return replace(part, payload=excerpt(shown.body, shown.content_type), body=body, is_as_sent=is_as_sent)
 
 
 def _sent_at(row: MessageRow) -> datetime | None:
@@ -102,17 +103,20 @@ def _group(message: SentMessage, members: list[TreePart]) -> TreePart:
         began_at = members[0].began_at or message.first_seen
         members[0] = replace(members[0], began_at=began_at)
         whole = TreePart(kind="run", name=message.name, id=message.id, payload=members[0].payload, began_at=began_at)
+        whole = replace(whole, is_as_sent=members[0].is_as_sent)
     else:
         sent = next(each for each in message.rows if each.exchange)
         payload = None if sent.body is None else excerpt(sent.body, sent.content_type)
         whole = TreePart(
             kind="event", name=message.name, id=message.id, key=sent.key, payload=payload, began_at=sent.written_at
         )
-        whole = replace(whole, service=sent.service)
+        has_other_body = any(each.is_as_sent or each.payload not in (None, payload) for each in members)
+        whole = replace(whole, service=sent.service, is_as_sent=has_other_body)
         if not members:
             note = f"no subscriber is known; add the --app of their services, or ask those for {message.id}"
             return replace(whole, outcome=replace(sent.outcome, note=note) if sent.is_published else sent.outcome)
-    shown = (replace(each, payload=None) if each.payload == whole.payload else each for each in members)
+    above = whole.payload, whole.is_as_sent
+    shown = (replace(each, payload=None) if (each.payload, each.is_as_sent) == above else each for each in members)
     return replace(whole, parts=tuple(replace(each, key=None) if each.key == whole.key else each for each in shown))
 
 

@@ -69,8 +69,15 @@ class DeadLetter(msgspec.Struct, frozen=True):
     """Why a replay leaves it without force."""
 
     @property
+    def forced_id(self) -> str | None:
+        """The id that a replay by force gives it, if that is a new one."""
+        id = self.id if (doubt := doubt_of(self.headers)) is None else doubt.forced_id(self.id)
+        return None if id == self.id else id
+
+    @property
     def force_warning(self) -> str | None:
-        return force_warning({self.needs_force: 1} if self.needs_force else {})
+        warning = force_warning({self.needs_force: 1} if self.needs_force else {})
+        return warning if self.forced_id is None else f"{warning} By force, it gets the new id {self.forced_id}."
 
     @property
     def listed_headers(self) -> dict[str, HeaderValue]:

@@ -33,9 +33,10 @@ def excerpt(body: bytes, content_type: str | None) -> str:
         return f"({counted(len(body), 'byte')} of {content_type or 'binary data'})"
 
 
-def whole_body(body: bytes, content_type: str | None) -> str:
+def whole_body(body: bytes, content_type: str | None, *, is_cut: bool = False) -> str:
     """Return a body as the page of a dead letter shows it, or the description of a hidden one."""
-    return _describe_hidden(body, content_type) or format_body(body.removeprefix(INLINE)) or "(empty)"
+    rest = "\n… and the rest, which the dead letter will have" if is_cut else ""
+    return _describe_hidden(body, content_type) or format_body(body.removeprefix(INLINE)) + rest or "(empty)"
 
 
 def shortened(text: str) -> str:

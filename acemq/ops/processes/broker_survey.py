@@ -85,8 +85,9 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     unserved_commands: tuple[tuple[str, str], ...] = ()
     """The queues of commands that the `App` sends and that no service has ever read, each with a sentence."""
     silent_partitions: tuple[str, ...] = ()
-    """The partitions whose active consumer is missing, although other processes have answered."""
-    began_at: datetime | None = None
+    """The partitions whose active consumer has not answered."""
+    has_all_counts: bool = False
+    """Whether the queues are known also while no process answers, and the broker has counted each of them."""
 
 
 def tells_of_silence(note: str) -> bool:
@@ -183,7 +184,7 @@ def dead_letter_depths(survey: BrokerSurvey, sources: Sources) -> dict[str, int 
 
 class _Survey:
     def __init__(self, mq: AceMQ, sources: Sources, least_wait: timedelta | None) -> None:
-        self._began_at = runtime_of(mq).clock.now()
+        self._names_queues = sources.names_queues
         self._expected_answers = sources.expected_answers
         self._least_wait = least_wait if self._expected_answers is None else QUICK_ANSWER_WAIT
         self._partitions = _answering_partitions(sources, mq.capabilities.transport)
@@ -230,7 +231,8 @@ class _Survey:
         blocked = self._mq.state.blocked
         note = _BLOCKED_NOTE if blocked is not None and not self._processes.answers else self._note
         notes = [note] if note else []
-        if silent := self._silent_partitions() if self._processes.answers else ():
+        silent = self._silent_partitions()
+        if silent and self._processes.answers:
             notes.append(f"{_SILENT_PARTITIONS_NOTE}{', '.join(silent)}.")
         if missing := [name for name in self._named if name in self._missing]:
             notes.append(f"These queues are missing, or closed to this user: {', '.join(missing)}.")
@@ -242,13 +244,14 @@ class _Survey:
         transport = self._mq.capabilities.transport
         survey = BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport, self._overdue)
         commands = tuple(sorted(each for each in self._unserved_commands.items() if each[0] not in self._names))
+        is_counted = not (unread or missing) and all(each.ready is not None for each in queues)
         return replace(
             survey,
             blocked=blocked,
             is_refused=self._is_refused,
             unserved_commands=commands,
             silent_partitions=silent,
-            began_at=self._began_at,
+            has_all_counts=self._names_queues and is_counted,
         )
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:

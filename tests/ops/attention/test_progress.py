@@ -300,7 +300,7 @@ async def test_a_queue_fails_while_its_retries_wait_and_no_longer(mq):
 
 
 @pytest.mark.virtual_time
-async def test_dead_letters_have_their_last_error_and_its_age(mq):
+async def test_dead_letters_have_their_number_and_lead_to_their_causes(mq):
     async def refuse(number: int) -> None:
         raise FatalError("no route to amqp://shop:secret@host")
 
@@ -308,9 +308,7 @@ async def test_dead_letters_have_their_last_error_and_its_age(mq):
     await send(mq, 1)
     await asyncio.sleep(300)
     (entry,) = await entries(mq)
-    assert entry.detail.startswith("orders.dlq has 1 message; the last: FatalError: no route to amqp://")
-    assert "secret" not in entry.detail
-    assert (entry.age // timedelta(minutes=1), entry.next_step.command) == (5, "dlq show")
+    assert (entry.detail, entry.age, entry.next_step.command) == ("orders.dlq has 1 message", None, "dlq show")
 
 
 @pytest.mark.parametrize(

@@ -28,8 +28,8 @@ class NoCourier(FatalError):
 class Service:
     """An `App` with a database and an outbox, and its operator."""
 
-    def __init__(self, url, engine, *, name="shop", keep=None, **options):
-        self.app = App(url, name=name, database=engine, control="all", **options)
+    def __init__(self, url, engine, *, name="shop", keep=None, control="all", **options):
+        self.app = App(url, name=name, database=engine, control=control, **options)
         store = () if keep is None else (DbOutboxStore(engine, keep=keep),)
         self.outbox, self.sessions = self.app.outbox(*store, interval=0.05), async_sessionmaker(engine)
 

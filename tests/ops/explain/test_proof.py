@@ -4,6 +4,7 @@ import asyncio
 from typing import Annotated
 
 import pytest
+from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import (
@@ -20,6 +21,7 @@ from acemq import (
 )
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
+from acemq.ops.messages import dead_letters
 from tests.ops.explain.order_shop import Service, outline
 from tests.support.waiting import LIMIT, NEVER, until, until_async
 
@@ -65,9 +67,25 @@ async def test_a_refusal_is_no_success_and_does_not_hold_for_another_body(servic
         await service.send("payments", 0, "p-1")
         await note_of(service, "p-1", "dead letter")
         await service.app.mq.purge("payments.dlq")
-        assert "it has failed (rejected)" in await note_of(service, "p-1", "refused")
+        assert "it has failed (rejected), and is not among" in await note_of(service, "p-1", "refused")
         await service.execute("UPDATE acemq_outbox SET body = CAST('5' AS BLOB)")
         await note_of(service, "p-1", "waiting")
+
+
+async def test_a_missing_dead_letter_means_nothing_unless_they_were_searched(service):
+    runs = pay_with(service, retry=RetryPolicy.fixed(5, NEVER))
+
+    async def note_with(sources, id):
+        return (await explain(sources, id, within=LIMIT)).parts[0].outcome.note
+
+    async with service.running():
+        await service.send("payments", 0, "dead")
+        await service.until("dead", "payments: dead letter")
+        await service.send("payments", -1, "waits")
+        await until(lambda: -1 in runs)
+        await service.until_published()
+        for id in ("dead", "waits"):
+            assert (await note_with(replace(service.sources(), broker=None), id)).endswith("letters were not searched")
 
 
 async def test_a_duplicate_with_another_body_is_parked_and_one_with_the_same_is_handled(service):
@@ -95,9 +113,11 @@ async def test_a_forced_message_leads_to_the_tree_of_its_new_id(service):
         await asyncio.sleep(0.002)  # Rows have whole milliseconds.
         await service.send("payments", 6, "p-1")
         await service.until("p-1", "payments: parked")
+        (letter,) = await dead_letters.peek(service.app.mq, "payments.parked")
         await service.app.mq.replay("payments.parked").run(force=True)
         step = (await service.until("p-1", "payments: other body")).parts[0].outcome.next_step
         assert step.command == "explain"
+        assert letter.force_warning.endswith(f"it gets the new id {step.arguments[0]}.")
         await service.until(*step.arguments, "payments: handled")
 
 

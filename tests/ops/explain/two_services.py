@@ -80,10 +80,11 @@ class TwoServices:
 
     @asynccontextmanager
     async def running(self):
-        async with AsyncExitStack() as stack:
-            for each in (self.shop, self.billing):
+        async with AsyncExitStack() as shop, AsyncExitStack() as billing:
+            for each, stack in ((self.shop, shop), (self.billing, billing)):
                 await each.execute("CREATE TABLE handled (id varchar(40), queue varchar(40))")
                 await stack.enter_async_context(each.running())
+            self.stop_billing = billing.aclose
             yield self
 
     async def order(self, fates, **options):
@@ -115,9 +116,9 @@ class TwoServices:
         await until_async(check)
 
     def sources(self):
-        return [
-            replace(each.sources(), service=name) for name, each in (("shop", self.shop), ("billing", self.billing))
-        ]
+        """Both have the shop's connection, so that billing can be read while it is stopped."""
+        shop = replace(self.shop.sources(), service="shop")
+        return [shop, replace(self.billing.sources(), service="billing", broker=shop.broker)]
 
     async def explain(self, id):
         shop, billing = self.sources()

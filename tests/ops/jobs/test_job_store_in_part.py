@@ -40,12 +40,12 @@ PAUSED = ("paused", "job queue mail is paused by amy")
 
 async def test_a_part_that_fails_hides_no_other():
     unknown = ("unknown", "the job store's dead jobs, circuit breakers were not read: no access")
-    assert await overview_with(faults=refuse, breakers=refuse) == ("read", [PAUSED, unknown])
+    assert await overview_with(faults=refuse, breakers=refuse) == ("read in part", [PAUSED, unknown])
 
 
 async def test_parts_that_are_late_are_named():
     unknown = ("unknown", "the job store's retrying jobs, sagas were not read: the time was over")
-    assert await overview_with(timedelta(seconds=0.5), page=hang) == ("read", [PAUSED, unknown])
+    assert await overview_with(timedelta(seconds=0.5), page=hang) == ("read in part", [PAUSED, unknown])
 
 
 async def test_a_store_of_which_no_part_is_read_has_no_answer():

@@ -14,8 +14,6 @@ MINUTES_KEPT = 30
 class LastRun(msgspec.Struct, frozen=True):
     at: datetime
     error: str = ""
-    needs_force: str = ""
-    """Why a replay leaves its message. Empty: a plain replay moves it."""
 
 
 class RunHistory:
@@ -32,9 +30,7 @@ class RunHistory:
         text = decision.reason or decision.error_header or ""
         if decision.error is not None and text != (kind := type(decision.error).__name__):
             text = f"{kind}: {text}"
-        self.last[decision.outcome.copy] = LastRun(
-            self._clock.now(), text, decision.doubt.reason if decision.doubt else ""
-        )
+        self.last[decision.outcome.copy] = LastRun(self._clock.now(), text)
 
     def sample(self) -> int:
         """Add the runs since the last call to the current minute, and return their number."""
