@@ -105,8 +105,9 @@ def short_id(id: str) -> Markup:
     """Jobs of one minute share the beginning of their ids, so the end stands out. Other ids may differ anywhere."""
     if _UUID.fullmatch(id):
         return Markup('<span class="id" title="{}">{}…<b>{}</b></span>').format(id, id[:8], id[-4:])
-    kind = "id" if len(id) <= MAX_UNBROKEN_ID_CHARACTERS else "id long-id"
-    return Markup('<span class="{}"><b>{}</b></span>').format(kind, cut(id))
+    if len(id) <= MAX_UNBROKEN_ID_CHARACTERS:
+        return Markup('<span class="id"><b>{}</b></span>').format(id)
+    return Markup('<code class="long-id">{}</code>').format(cut(id))
 
 
 def as_json(value: object, indent: int | None = 2) -> str:

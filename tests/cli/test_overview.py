@@ -232,7 +232,7 @@ async def test_an_app_names_its_sources_and_is_not_started(run, mq, acemq_url, d
     await outbox.close()
 
     ended = await run("overview", "--app", "shop:app", "--timeout", "30s")
-    assert "broker (read), job store (read), outbox (read)" in ended.out
+    assert "broker (read in part), job store (read), outbox (read)" in ended.out
     steps = await steps_of(run, "--app", "shop:app", "--timeout", "30s")
     assert steps["unserved"] == "acemq run shop:app"
     assert steps["dead letters"] == "acemq dlq show --app shop:app -- -mail.dlq"
@@ -265,7 +265,7 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
     review = "acemq outbox retired --app shop:app"
     assert await steps_of(run, *options) == {"retired": review, "unserved": worker, "schedule unserved": worker}
     assert "acemq jobs work MODULE:NAME QUEUE" in (await run("overview")).out
-    assert "for an earlier record of its key" in (await run("explain", "s-2", *options)).out
+    assert "it waits behind the retired record s-1" in (await run("explain", "s-2", *options)).out
     outbox.location.engine.dispose()
 
 

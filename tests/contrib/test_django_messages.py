@@ -262,7 +262,7 @@ async def test_the_commands_and_the_deck_see_messages_and_jobs(bank):
         await until(lambda: bank.count("acemq_jobs") == 0)
 
     overview = bank.manage("acemq", "overview", "--wide", "--timeout", "30s", code=1)
-    assert "broker (read), job store (read), outbox (read)" in overview
+    assert "broker (read in part), job store (read), outbox (read)" in overview
     steps = [line.partition("python manage.py ")[2].strip() for line in overview.splitlines()]
     assert "acemq outbox retired" in steps
     of_jobs = next(each for each in steps if each.startswith("acemq jobs"))

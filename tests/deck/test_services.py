@@ -31,8 +31,8 @@ def deck_for(role):
     return lambda sources, title: Deck(sources, authorize=lambda _: Operator("amy", role), title=title)
 
 
-def site_of(both, role="operate", **changes):
-    return side_by_side([replace(each, **changes) for each in both.sources()], "production", deck_for(role))
+def site_of(both, role="operate"):
+    return side_by_side(both.sources(), "production", deck_for(role))
 
 
 async def test_a_repair_in_the_tree_of_the_shop_goes_to_billing(both):
@@ -71,11 +71,13 @@ async def test_a_correction_from_the_overview_of_the_shop_is_checked_by_billing(
     await both.until_recorded("order-1", ALL_HANDLERS)
 
 
+@pytest.mark.full
 async def test_the_troubles_of_billing_are_listed_once_and_stay_when_it_stops(both):
     await both.order({"order-1": "held", "order-2": "declined"})
     running = (await Visitor(site_of(both)).open("shop/")).text
+    held = part_named(await both.explain("order-1"), "ledger").id
     await both.stop_billing()
-    amy = Visitor(site_of(both, answer_wait=0.05))
+    amy = Visitor(site_of(both))
     stopped = await amy.open("shop/")
     for text in (running, stopped.text):
         assert [
@@ -86,7 +88,6 @@ async def test_the_troubles_of_billing_are_listed_once_and_stay_when_it_stops(bo
 
     tree = await amy.open("shop/explain/order-1")
     assert ("no process has answered for its partition" in tree.text, "Resume the key" in tree.text) == (True, False)
-    held = part_named(await both.explain("order-1"), "ledger").id
     refused = await amy.post(f"billing/acts/resume-key?queue=ledger&partition=0&message={held}")
     assert (refused.status, "or its worker is stopped" in refused.text) == (409, True)
 

@@ -30,7 +30,7 @@ PAGES_WITHOUT = {
     "processes": ("jobs", "schedules", "outbox", "audit", "queues/jobs", "dead", "queues/broker"),
     "job store": ("outbox", "dead?source", "dead/"),
     "outbox": ("jobs", "schedules", "audit", "queues/jobs", "dead"),
-    "claims": ("jobs", "schedules", "outbox", "audit", "queues", "dead"),
+    "claims": ("?", "jobs", "schedules", "outbox", "audit", "queues", "dead"),
     "held keys": ("jobs", "schedules", "outbox", "audit", "queues/jobs", "queues/broker", "dead"),
 }
 """The beginnings of the addresses of those pages whose answer does not depend on each source."""
@@ -69,7 +69,17 @@ def silence(source, shop, patch):
 def pages_about(job, held):
     skip = f"acts/skip-message?queue=ledger&partition=0&message={held}"
     return (
-        *("", "workers", "audit", "jobs", f"jobs/{job}", "schedules", "schedules/nightly", "outbox", "outbox/order-42"),
+        *(
+            "?",
+            "workers",
+            "audit",
+            "jobs",
+            f"jobs/{job}",
+            "schedules",
+            "schedules/nightly",
+            "outbox",
+            "outbox/order-42",
+        ),
         *("queues/jobs/default", "queues/broker/orders", "queues/ordered/ledger", "queues/pipeline/review"),
         *("dead", "dead?reason=fatal", "dead?source=review.ship.dlq", "dead/review.ship.dlq/x"),
         *("explain?id=order-42", "explain/order-42", "explain/unknown", skip),

@@ -96,7 +96,7 @@ class Overview(msgspec.Struct, frozen=True):
     @property
     def is_whole(self) -> bool:
         """Only then does a list without entries mean that all is well."""
-        return all(each.is_whole for each in self.sources)
+        return not self.notes and all(each.is_whole for each in self.sources)
 
 
 def by_urgency(entries: Iterable[Entry]) -> tuple[Entry, ...]:
