@@ -14,6 +14,8 @@ from acemq.deck import Deck
 from acemq.stores import OutboxKeeper, OutboxWriter
 from acemq.stores.outbox import OutboxTable
 from acemq.testing import MessageHarness
+from tests.deck.conftest import one_process as one_process
+from tests.deck.shop import Visitor, by_header
 from tests.stores.relaying import drained, payloads_in, record
 from tests.support.waiting import until
 
@@ -128,6 +130,15 @@ def test_the_commands_say_that_they_leave_it_out(kind, command, code, said, monk
     done = CliRunner().invoke(commands, [*command.split(), "--app", "own_outbox_service:app"])
     assert done.exit_code == code, done.output
     assert said in " ".join(done.output.split())
+
+
+async def test_the_deck_says_that_it_has_not_read_it(one_process):
+    async with (app := app_with(FiveMethods(), [])).lifespan():
+        amy = Visitor(Deck(app, outbox=MemoryOutboxStore(), authorize=by_header))
+        overview, tree, outbox = [(await amy.open(each)).text for each in ("", "explain/a", "outbox")]
+    assert ("Nothing found, but not all is known" in overview, "but a part was not searched" in tree) == (True, True)
+    assert all("The outbox in FiveMethods was not read" in each for each in (overview, tree))
+    assert "only one outbox of the App" in outbox
 
 
 def part_of_a_keeper(names):

@@ -90,8 +90,10 @@ async def _follow_records(services: Sequence[ServiceSearch], id: str) -> None:
 
 
 def _coverage_of_dead_letters(services: Sequence[ServiceSearch]) -> Coverage:
-    found: set[Coverage] = {each.dead_letters for each in services if each.sources.broker is not None}
-    return "read in part" if len(found) > 1 else next(iter(found), "not read")
+    found = [each.dead_letters for each in services if each.sources.broker is not None]
+    if all(each == "not read" for each in found):
+        return "not read"
+    return "read" if all(each == "read" for each in found) else "read in part"
 
 
 def _rows(services: Sequence[ServiceSearch]) -> list[MessageRow]:
