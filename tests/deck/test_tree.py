@@ -1,5 +1,7 @@
 """The tree of an id in the Deck, and the other pages that show a message before an operator decides on it."""
 
+import re
+
 import pytest
 from axe_playwright_python.async_playwright import Axe
 from msgspec.structs import replace
@@ -15,6 +17,7 @@ from tests.deck.browsing import new_page
 from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.deck.shop import Visitor, by_header
 from tests.ops.explain.conftest import engine as engine
+from tests.ops.explain.corrected import Bank
 from tests.ops.explain.order_shop import Order, OrderShop, Service, part_named, tree_of_order
 
 MARKUP = "<b id=x>\x1b[2J\u202e"
@@ -141,6 +144,22 @@ async def test_a_record_behind_a_retired_one_leads_to_it_and_their_ids_are_whole
     assert (await amy.press(tree, "See the retired record")).response.url.path == f"/outbox/{ids[0]}"
     for address in ("outbox", "acts/release-records?all=1"):
         assert ids[0] in (await amy.open(address)).text
+
+
+async def test_each_page_about_other_work_under_a_known_id_names_its_new_id(url, engine):
+    async with Bank(url, engine).running() as bank:
+        await bank.app.mq.send("payments", {"n": 1}, message_id="p-1")
+        await bank.until("p-1", "payments: handled")
+        await bank.app.mq.send("payments", {"n": 2}, message_id="p-1")
+        await bank.until_dead("payments.parked")
+        amy = visitor_of(bank)
+        letter = await amy.open("dead/payments.parked/p-1")
+        new_id = re.search(r"the new id (\S+)\.", letter.text)[1]
+        preview, form = await amy.press(letter, "Replay"), await amy.press(letter, "Correct")
+        result = await amy.press(form, "Correct and replay", body='{"n": 3}', force="on")
+        assert all(new_id in each.text for each in (preview, form, result))
+        assert "with its headers and a new id" in form.text
+        await bank.until(new_id, "payments: handled")
 
 
 async def in_trouble(shop, account):
