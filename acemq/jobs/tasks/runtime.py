@@ -25,10 +25,12 @@ from acemq.core.run_transaction import RunTransaction
 from acemq.engine.telemetry import Reporter
 from acemq.errors import FatalError, LoopError, StoreError, StoreUnavailableError
 from acemq.jobs.formats.ids import new_job_id
+from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import JoiningJobStore, TransactionalJobWriter
+from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.cancels import cancel_now, job_for_children
 from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
@@ -334,19 +336,32 @@ class JobRuntime:
             return result
         if (watcher := self.watcher) is not None:
             watcher.before_change("cancels a job")
-        result = await cancel_now(await self.opened(), *checked)
         if children:
-            await self._cancel_children(*checked)
-        return result
+            return await self._cancel_with_children(await self.opened(), *checked)
+        return await cancel_now(await self.opened(), *checked)
 
-    async def _cancel_children(self, job_id: str, actor: Actor, note: str) -> None:
-        """The stored job may have to wait for a worker. It does what is left, also if this caller is killed."""
-        if (parent := await self.store.get(job_id)) is None:
-            return
-        job = job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)
-        await try_again(partial(self.store.insert, [job], repeated=True), self.clock)
+    async def _cancel_with_children(self, store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
+        """The stored job may have to wait for a worker. It does what is left, also if this caller is killed.
+
+        So it is stored first. Only that of a saga follows the cancel, which ends the saga for a moment.
+        """
+
+        async def store_job(parent: JobRecord) -> None:
+            job = job_for_children(parent, actor, note, id=new_job_id(), queue=parent.queue)
+            await try_again(partial(store.insert, [job], repeated=True), self.clock)
+
+        if (parent := await store.get(job_id)) is None or parent.task in BUILT_IN_TASKS:
+            return await cancel_now(store, job_id, actor, note)
+        if not is_saga(parent):
+            await store_job(parent)
+        result = await cancel_now(store, job_id, actor, note)
+        if (parent := await store.get(job_id)) is None:
+            return result
+        if is_saga(parent):
+            await store_job(parent)
         if parent.finished_at is not None:
-            await Children(self.store, self).cancel_waiting_levels(parent, actor, note)
+            await Children(store, self).cancel_waiting_levels(parent, actor, note)
+        return result
 
     async def _cancel_children_in(self, joined: RunTransaction, job_id: str, actor: Actor, note: str) -> None:
         """The read misses a job that this transaction has enqueued, but such a job has no children."""

@@ -202,6 +202,24 @@ async def test_a_worker_goes_on_where_the_caller_has_failed(world, jobs):
 
 
 @pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
+async def test_a_caller_that_is_killed_right_after_the_cancel_of_the_parent_leaves_no_child(request, kind):
+    async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
+        handle = await family(world.jobs, world.do).enqueue("a", 2)
+        await world.advance(HOUR)
+
+        async def cancel_and_die(*arguments):
+            del world.link.cancel
+            await world.link.store.cancel(*arguments)
+            raise asyncio.CancelledError
+
+        world.link.cancel = cancel_and_die
+        with pytest.raises(asyncio.CancelledError):
+            await handle.cancel(children=True)
+        await world.advance(2 * DAY)
+        assert (world.calls, [job.reason for job in (await world.jobs.dead.page()).rows]) == ([], ["cancelled"] * 7)
+
+
+@pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))
 async def test_waiting_children_end_with_the_call_although_the_queue_of_their_parent_is_paused(request, kind):
     async with open_world(None if kind == "memory" else new_database(request, kind)) as world:
         jobs = world.jobs
@@ -225,7 +243,7 @@ async def test_waiting_children_end_with_the_call_although_the_queue_of_their_pa
         await jobs.queues.pause("default", by="amy")
         world.link.calls.clear()
         await handle.cancel(by="amy", children=True)
-        assert [world.link.calls[name] for name in ("cancel", "cancel_pending", "get")] == [1, 2, 2]
+        assert [world.link.calls[name] for name in ("cancel", "cancel_pending", "get")] == [1, 2, 3]
         assert [job.reason for job in (await jobs.dead.page()).rows] == ["cancelled"] * 24
 
 
