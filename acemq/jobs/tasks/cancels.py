@@ -6,6 +6,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.limits import NOTE_LIMIT, PRIORITIES, cut
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.values import (
@@ -37,6 +38,12 @@ async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> C
 async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
     job = await store.get(job_id)
     return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
+
+
+async def was_cancelled(store: JobStore, job_id: str) -> bool:
+    """Whether the job was ever cancelled. After a requeue, only the audit has that."""
+    acts = await store.audit(None, PAGE_LIMIT, job_id)
+    return any(act.action == "cancel" for act in acts.rows)
 
 
 def job_for_children(parent: JobRecord | JobStatus, actor: Actor, note: str, *, id: str, queue: str) -> NewJob:

@@ -8,7 +8,7 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.half_done import SAGA_PREFIX
 from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
 from acemq.jobs.stores.signals import PREFIX
-from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children
+from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children, was_cancelled
 from acemq.jobs.tasks.child_records import enqueued_by, enqueued_ids, unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.record_reader import RecordReader
@@ -63,11 +63,13 @@ class Children:
             pending = (job for job in jobs if job.state is JobState.PENDING)
             batch = [FencedId(job.id, job.fence) for job in pending if not (job.fence and _is_saga(job))]
             cancelled = set(await self._store.cancel_pending(batch, actor, note) if batch else ())
-            left = (job.id for job in jobs if job.id not in cancelled)
-            for job_id in left:
-                if await cancel_now(self._store, job_id, actor, note) is CancelResult.TOO_LATE:
+            left = (job for job in jobs if job.id not in cancelled)
+            for job in left:
+                if _is_saga(job) and await was_cancelled(self._store, job.id):
+                    continue  # It undoes its steps, which another cancel would interrupt.
+                if await cancel_now(self._store, job.id, actor, note) is CancelResult.TOO_LATE:
                     break  # The caller and a worker may cancel the same batch, so the others may have ended too.
-            jobs = await read_statuses(self._store, left)
+            jobs = await read_statuses(self._store, (job.id for job in left))
 
     async def cancel_waiting_levels(self, parent: AnyJob, actor: Actor, note: str) -> None:
         """Cancel the children, and then those of each child that was waiting and has now ended."""

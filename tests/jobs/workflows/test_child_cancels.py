@@ -295,6 +295,32 @@ async def test_a_child_that_is_a_saga_undoes_its_steps(world, jobs, start):
     assert world.calls == ["recall"]
 
 
+async def test_a_child_that_is_undoing_its_steps_is_not_cancelled_again(world, jobs, start):
+    async def ship(order: int) -> None: ...
+
+    async def recall(order: int, shipped: None) -> None:
+        await world.do("recall")
+        raise ConnectionError
+
+    async def wait(order: int) -> None:
+        await current_job().wait_for("arrival", None)
+
+    order = Saga("order", int).step("ship", ship).undo(recall).step("wait", wait)
+    saga = jobs.saga(order, queue="orders", retry=RetryPolicy.fixed(2, delay=DAY))
+
+    async def handler(job: JobContext):
+        await job.wait_for_jobs("orders", [await job.step("start", saga.enqueue, 7)])
+
+    handle = await start(handler)
+    await world.advance(HOUR)
+    await jobs.queues.pause("default", by="amy")
+    await handle.cancel(children=True)
+    await world.advance(HOUR)
+    await jobs.queues.resume("default", by="amy")
+    await world.advance(HOUR)
+    assert world.calls == ["recall"]
+
+
 async def test_the_jobs_that_undo_a_saga_are_left(world, jobs):
     child = jobs.task("child")(world.do).options(delay=DAY)
 

@@ -32,9 +32,9 @@ from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, SagaStepState, log_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
-from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.saga_marks import IN_STEP, has_begun
 from acemq.jobs.stores.signals import as_entry, begun_waits
+from acemq.jobs.tasks import cancels
 from acemq.jobs.tasks.context import within_step
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import once_of
@@ -270,9 +270,7 @@ class SagaJobRun:
         return is_late and not self._log and not has_begun(await self._journal.earlier_runs())
 
     async def _was_cancelled(self) -> bool:
-        """Whether the job was ever cancelled. After a requeue, only the audit has that."""
-        acts = await self._journal.ask(lambda store: store.audit(None, PAGE_LIMIT, self._job.id))
-        return any(act.action == "cancel" for act in acts.rows)
+        return await self._journal.ask(lambda store: cancels.was_cancelled(store, self._job.id))
 
     async def _last_run(self) -> AttemptRecord | None:
         """Return the last run that may have called a step or an undo function."""
