@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
 
 import pytest
+from sqlalchemy import NullPool, create_engine
 
 from acemq import (
     Ack,
@@ -154,18 +155,71 @@ async def test_a_job_ends_in_its_past_only_if_that_is_allowed(service, end, stat
         assert ((await jobs.get(service.id)).state, len(service.stalls)) == (state, 1)
 
 
-async def test_finish_in_does_not_end_a_job_in_its_past(request, service):
+@pytest.mark.parametrize("place", ["after a step", "first", "first in a thread"])
+async def test_finish_in_does_not_end_a_job_in_its_past(request, service, place):
     async def handler(job: JobContext):
-        await job.step("plan 0", service.book, "plan 0")
+        if place == "after a step":
+            await job.step("plan 0", service.book, "plan 0")
         async with engine.begin() as connection:
             await job.finish_in(connection)
+
+    def plain_handler(job: JobContext):
+        with create_engine(url, poolclass=NullPool).begin() as connection:
+            job.finish_in_sync(connection)
 
     engine = async_engine(url := new_database(request, "sqlite"))
     service.store = job_store(url, clock=service.clock, create_schema=True)
     await service.run(service.billing(), 1.5)
-    job = await service.run(handler, 0.5)
+    job = await service.run(plain_handler if place == "first in a thread" else handler, 0.5)
     await engine.dispose()
     assert (job.view, len(service.stalls)) == ("suspended", 1)
+
+
+@pytest.mark.parametrize(("allowed", "calls"), [("fee", ["paid", "fee", "shipped"]), ("return", ["paid"])])
+async def test_a_permission_passes_a_wait_for_a_signal_without_a_raised_version(service, allowed, calls):
+    async def handler(job: JobContext):
+        await job.step("begin", bool)
+        if change == "return":
+            return
+        if change == "fee":
+            await job.step("fee", service.book, "fee")
+        await job.wait_for("order", None)
+        await job.step("paid", service.book, "paid")
+        await job.sleep("month", MONTH)
+        await job.step("shipped", service.book, "shipped")
+
+    change = None
+    async with service.build(handler) as (jobs, harness):
+        await jobs.signal(service.id, "order")
+        await harness.advance(MONTH / 2)
+    change = allowed
+    async with service.build(handler) as (jobs, harness):
+        await harness.advance(MONTH)
+        await jobs.signal(service.id, "acemq.allow", allowed)
+        await harness.advance(MONTH)
+        assert ((await jobs.get(service.id)).state, service.calls) == ("succeeded", calls)
+
+
+@pytest.mark.parametrize("change", ["new step", "renamed wait"])
+async def test_a_stalled_job_collects_the_results_of_its_children(service, change):
+    async def child() -> int:
+        return 7
+
+    async def handler(job: JobContext):
+        if deployed == "new step":
+            await job.step("fee", service.book, "fee")
+        await job.sleep("renamed" if deployed == "renamed wait" else "first", 1)
+        handle = await job.step("start", task.options(delay=MONTH).enqueue)
+        await job.sleep("month", 2 * MONTH)
+        service.calls += await job.wait_for_jobs("end", [handle])
+
+    for build, months in ((None, 0.5), (change, 0.9), (None, 2)):
+        deployed = build
+        async with service.build(handler) as (jobs, harness):
+            task = jobs.task("child", keep_result=HOUR)(child)
+            await harness.advance(months * MONTH)
+    assert service.stalls
+    assert service.calls == [7]
 
 
 async def test_a_passing_error_before_the_records_is_retried(service):

@@ -282,3 +282,15 @@ async def test_a_sender_that_acemq_runs_again_repeats_its_signal_and_the_next_se
             await (harness.mq.send("orders", 1) if sender == "message" else order.enqueue())
             await harness.advance(60)
     assert (answers, account.read) == ([True, False, "refused"], ["shipped"])
+
+
+async def test_a_direct_call_signals_by_key_and_by_id(world, jobs, account):
+    @jobs.task("send")
+    async def send(job: JobContext, job_id: str):
+        await job.step("by key", account.task.signal, "ada", "order", "by key", id="a")
+        await job.step("by id", jobs.signal, job_id, "order", "by id")
+
+    handle = await account.of("ada").enqueue()
+    await send(handle.id)
+    await world.advance(1)
+    assert account.read == ["by key", "by id"]

@@ -70,7 +70,7 @@ class EndInTransaction:
             raise self._run.lease_lost_error()
         if self._run.is_suspended or self._run.fault is not None:
             raise Suspended(f"{call}() comes after a wait that has not ended")
-        if self._run.workflow is not None:
-            self._run.workflow.check_early_end()
+        if self._run.workflow is not None or self._run.has_finished_waits:
+            self._run.steps.check_early_end()
         with self._run.own_end.writing():
             yield cast("TransactionalJobWriter", store)

@@ -283,8 +283,11 @@ class JobRun:
         """A handler that has called no step may still restart its job, or be about to end it in its past."""
         if self.is_over or not self._is_handler_called:
             return False
-        has_past = bool(self.first_entries) and any(name.startswith(ENDED) for name in self.first_entries or ())
-        return isinstance(result, JobRestart) or (has_past and self.is_chosen_end(result))
+        return isinstance(result, JobRestart) or (self.has_finished_waits and self.is_chosen_end(result))
+
+    @property
+    def has_finished_waits(self) -> bool:
+        return self.first_entries is not None and any(name.startswith(ENDED) for name in self.first_entries)
 
     def is_chosen_end(self, result: object) -> bool:
         """Whether the handler's code ends the job on purpose: it returns, rejects it, or raises a fatal error."""

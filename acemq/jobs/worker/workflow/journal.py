@@ -81,20 +81,25 @@ class Journal:
         """All callers go on together. Behind a lock, the last branches would come too late for their turns."""
         while self._end_of_read is not None:
             await self._end_of_read.wait()
+        self.take_first_entries()
         if not self.is_read:
             self._end_of_read = end = asyncio.Event()
             try:
-                if self._run.first_entries:
-                    self.entries.update(self._run.first_entries)
-                    self.read_at = self._run.limit.began_at
-                else:
-                    await self.read_signals()
+                await self.read_signals()
                 self._restore_notes()
                 self.is_read = True
             finally:
                 self._end_of_read = None
                 end.set()
         return self.entries
+
+    def take_first_entries(self) -> None:
+        """Read without the store, if the check of the version has done so."""
+        if not self.is_read and self._run.first_entries:
+            self.entries.update(self._run.first_entries)
+            self.read_at = self._run.limit.began_at
+            self._restore_notes()
+            self.is_read = True
 
     async def read_signals(self) -> None:
         """Read the entries again. During a run, other processes add only signals."""

@@ -30,6 +30,8 @@ class Past:
         """The place of the latest wait that the run has reached before any branch. It has skipped the earlier ones."""
         self.latest_wait = next(reversed(names), None)
         """The wait that the job has begun last, until the run reaches it."""
+        self.is_permitted = False
+        """An operator's permission has let this run into its past."""
 
     def reach(self, name: str, *, has_branched: bool) -> None:
         if name == self.latest_wait:
@@ -43,7 +45,10 @@ class Past:
         if not self._finished:
             return None
         name, wait = next(iter(self._finished.items()))
-        if not (wait.version < self._raised_to or self._lacks_step_after(wait)) or self._is_allowed(step):
+        if not (wait.version < self._raised_to or self._lacks_step_after(wait)):
+            return None
+        if self._is_allowed(step):
+            self.is_permitted = True
             return None
         return ChangedPastError(describe_changed_past(name.removeprefix(BEGAN), step))
 

@@ -5,7 +5,10 @@ from datetime import datetime, timedelta
 from operator import methodcaller
 from typing import Any
 
+from acemq.jobs.stores.signals import PREFIX
+from acemq.jobs.tasks.child_records import unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
+from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.values import JobView
 from acemq.jobs.worker.workflow.child_results import LONGEST_INTERVAL, ChildResults, is_collected
 from acemq.jobs.worker.workflow.journal import Journal
@@ -24,6 +27,15 @@ class StartedJobs:
         """Take the result of a step, from any thread."""
         if are_handles(result):
             self._handles.extend(result if result.__class__ is list else [result])
+
+    def note_all_records(self) -> None:
+        """A run that stalls does not come to all steps that have started children."""
+        runtime = self._worker.runtime
+        reader = RecordReader(runtime.codecs)
+        for name, entry in self._journal.entries.items():
+            if not name.startswith(PREFIX):
+                result, _ = reader.read(entry)
+                self.note_result(unpack_handles(result, runtime))
 
     async def collect(self, awaited: Container[str] = (), *, may_write: bool = True) -> timedelta | None:
         """Return after what time to collect again, if at all. The jobs in `awaited` are left to their waits."""

@@ -403,9 +403,16 @@ class BranchTurns:
         elif error := self._error_of_new_steps():
             raise error
         elif not self.replay.is_lenient:
-            await pass_unknown_records(self._run, self._worker, self._journal, self.replay)
+            await self.pass_unknown_records()
         elif (note := self.replay.next_note) is not None:
             self.replay.excuse(note.name)
+
+    async def pass_unknown_records(self) -> None:
+        """Like a raised version, a permission shows that the change is intended."""
+        if self.past.is_permitted:
+            self.replay.is_lenient = True
+        else:
+            await pass_unknown_records(self._run, self._worker, self._journal, self.replay)
 
     async def _end_wait_or_suspend(self) -> None:
         callers = {wait: caller for caller, wait in self._waiting.items()}
