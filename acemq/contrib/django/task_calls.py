@@ -21,7 +21,7 @@ from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
-from acemq.jobs.tasks.snooze import is_snooze, warn_of_snoozed_writes
+from acemq.jobs.tasks.snooze import JobRestart, is_snooze, warn_of_snoozed_writes
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.context import ChildRun
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
@@ -143,6 +143,11 @@ class TaskCall(_Call):
                 transaction.on_commit(lambda: committed.append(value), self._atomic_in)
                 with AtomicWatch(connections[self._atomic_in or DEFAULT_DB_ALIAS]) as watch:
                     value = call()
+                if isinstance(value, JobRestart):
+                    raise FatalError(
+                        "a restart would roll back the steps of this task, and never repeat them; "
+                        "leave out atomic=True, and write in steps with once()"
+                    )
                 if is_snooze(value) and watch.has_written:
                     warn_of_snoozed_writes(job.task)
                 # The last statement: it raises if an error that the function has caught has ended the transaction.

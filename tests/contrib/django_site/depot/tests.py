@@ -112,6 +112,11 @@ class Waiting(WithHarness):
         result = tasks.store_monthly.get_result(result.id)
         assert (result.kwargs, result.is_finished) == ({"month": 2}, False)
 
+    def test_an_atomic_task_cannot_restart_as_that_would_undo_its_steps(self):
+        result = self.ended(tasks.store_atomically.enqueue(month=0))
+        assert (labels(), result.status, result.kwargs) == ([], "FAILED", {"month": 0})
+        assert "leave out atomic=True" in result.errors[0].traceback
+
     async def test_an_async_view_signals_a_task_that_still_sleeps(self):
         result = await tasks.release_async.aenqueue("p-2")
         await sync_to_async(self.harness.advance)(timedelta(days=29))
