@@ -45,7 +45,7 @@ def show_overview(access: ServicesAccess) -> None:
         output.table(("LEVEL", "WHAT", "DETAIL", "NEXT STEP"), rows)
     output.line()
     for service in services:
-        states = ", ".join(f"{each.name} ({each.state})" for each in found.sources if each.service == service)
+        states = ", ".join(f"{each.name} ({each.text})" for each in found.sources if each.service == service)
         output.line(f"Sources: {states}." if service is None else f"Sources of {service}: {states}.")
     for note in (*found.holds, *notes):
         output.line(note)

@@ -94,19 +94,25 @@ class SourceStatus(msgspec.Struct, frozen=True):
     """How much of a source was read."""
 
     name: SourceName
-    state: Coverage | Literal["no answer", "absent"]
+    state: Literal["read", "not read", "no answer", "absent"]
     """`not read`: it was not asked. `absent`: the database does not have its tables, and need not."""
     detail: str = ""
     service: str | None = None
     """The one of several services that has it."""
+    is_partial: bool = False
+    """It has answered, but some of it was left out. That is no fault of the source, so its state is `read`."""
 
     @property
     def is_whole(self) -> bool:
-        return self.state in ("read", "absent")
+        return self.state in ("read", "absent") and not self.is_partial
+
+    @property
+    def text(self) -> str:
+        return "read in part" if self.is_partial else self.state
 
     def in_part(self) -> SourceStatus:
         """Return the status of this source after a reader has left out some of it."""
-        return msgspec.structs.replace(self, state="read in part") if self.state == "read" else self
+        return msgspec.structs.replace(self, is_partial=self.state == "read")
 
 
 class Reading[T](msgspec.Struct, frozen=True):

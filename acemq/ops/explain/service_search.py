@@ -71,7 +71,7 @@ class ServiceSearch:
 
     @property
     def has_all_records(self) -> bool:
-        return all(each.state == "read" for each in self.statuses if each.name == "outbox")
+        return all(each.state == "read" and each.is_whole for each in self.statuses if each.name == "outbox")
 
     @property
     def keep(self) -> timedelta | None:

@@ -24,7 +24,7 @@ async def overview_with(within=LIMIT, **calls):
         await jobs.queues.pause("mail", by="amy")
         vars(store).update(calls)
         found = await read_overview(Sources(jobs=jobs), within=within)
-    return found.sources[0].state, [(each.what, each.detail) for each in found.entries]
+    return found.sources[0].text, [(each.what, each.detail) for each in found.entries]
 
 
 async def refuse(*arguments, **options):
