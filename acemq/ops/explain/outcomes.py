@@ -164,7 +164,8 @@ class Evidence(msgspec.Struct, frozen=True):
             case "running":
                 return PartOutcome("running", "under way", f"Running in {visit.queue}", claim.at)
             case "refused":
-                return _refused(visit, claim, record, self.dead_letters)
+                is_searched = visit.queue in self.receivers.queues  # The search knows no queue by a record alone.
+                return _refused(visit, claim, record, self.dead_letters if is_searched else "not read")
             case "handled":
                 return self._handled(visit, claim, record)
 

@@ -19,6 +19,7 @@ from acemq import (
     Topology,
     UnitOfWork,
 )
+from acemq.control import listener
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
 from acemq.ops.messages import dead_letters
@@ -72,8 +73,10 @@ async def test_a_refusal_is_no_success_and_does_not_hold_for_another_body(servic
         await note_of(service, "p-1", "waiting")
 
 
-async def test_a_missing_dead_letter_means_nothing_unless_they_were_searched(service):
+async def test_a_missing_dead_letter_means_nothing_unless_they_were_searched(service, monkeypatch):
     runs = pay_with(service, retry=RetryPolicy.fixed(5, NEVER))
+
+    async def ignore(*arguments): ...
 
     async def note_with(sources, id):
         return (await explain(sources, id, within=LIMIT)).parts[0].outcome.note
@@ -86,6 +89,9 @@ async def test_a_missing_dead_letter_means_nothing_unless_they_were_searched(ser
         await service.until_published()
         for id in ("dead", "waits"):
             assert (await note_with(replace(service.sources(), broker=None), id)).endswith("letters were not searched")
+        without_queues = Sources(broker=service.sources().broker, outbox=service.sources().outbox, answer_wait=0)
+        monkeypatch.setattr(listener.Listener, "_report", ignore)
+        assert (await note_with(without_queues, "dead")).endswith("letters were not searched")
 
 
 async def test_a_duplicate_with_another_body_is_parked_and_one_with_the_same_is_handled(service):
