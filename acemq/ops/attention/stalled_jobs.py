@@ -3,22 +3,46 @@
 from datetime import datetime, timedelta
 
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.tasks.children import read_statuses
 from acemq.jobs.tasks.signals import STALLED_WAITS, is_stalled
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.base.wording import quoted
 
-MAX_CHECKED_JOBS = 20
+MAX_RECORDS = 2_000
+MAX_CHECKED_JOBS = 50
+"""Most unfinished jobs whose runs are read."""
+_CUT_NOTE = "Many jobs have stalled before, and only the newest were checked; the workers log each one that still does."
 
 
 async def stalled_findings(store: JobStore, now: datetime) -> Findings:
     """Each task gets one entry, for the job that has stalled last."""
+    stalled_at, is_cut = await _recorded_stalls(store)
     entries: dict[str, Entry] = {}
-    for record in (await store.audit(None, MAX_CHECKED_JOBS, STALLED_WAITS)).rows:
-        if record.detail in entries or not record.sample:
+    checked = 0
+    for job in await read_statuses(store, stalled_at):
+        if job.has_ended or job.task in entries:
             continue
-        job = await store.get(record.sample[0])
-        if job is not None and not job.finished_at and is_stalled(runs := await store.attempts(job.id)):
+        if checked == MAX_CHECKED_JOBS:
+            is_cut = True
+            break
+        checked += 1
+        if is_stalled(runs := await store.attempts(job.id)):
             detail = f"a job of {job.task} cannot go on: {quoted(runs[-1].text or '')}"
-            age = max(now - record.at, timedelta())
+            age = max(now - stalled_at[job.id], timedelta())
             entries[job.task] = Entry("job store", "stalled", job.id, detail, NextStep("jobs show", (job.id,)), age)
-    return Findings(tuple(entries.values()))
+    return Findings(tuple(entries.values()), (_CUT_NOTE,) if is_cut else ())
+
+
+async def _recorded_stalls(store: JobStore) -> tuple[dict[str, datetime], bool]:
+    """Return when each job has last stalled, the newest first, and whether older records were left out."""
+    page = await store.audit(None, PAGE_LIMIT, STALLED_WAITS)
+    records = list(page.rows)
+    while page.next is not None and len(records) < MAX_RECORDS:
+        page = await store.audit(page.next, PAGE_LIMIT, STALLED_WAITS)
+        records += page.rows
+    stalled_at = dict[str, datetime]()
+    for record in records:
+        for job_id in record.sample:
+            stalled_at.setdefault(job_id, record.at)
+    return stalled_at, page.next is not None

@@ -113,6 +113,27 @@ async def test_the_overview_names_a_renamed_wait_until_the_rollback(world, jobs,
     assert await entries() == []
 
 
+async def test_the_overview_looks_past_the_stalled_jobs_that_were_repaired(world, jobs, monkeypatch):
+    @jobs.task("t")
+    async def handler(job: JobContext):
+        await job.wait_for(name, None)
+
+    monkeypatch.setattr("acemq.ops.attention.stalled_jobs.MAX_CHECKED_JOBS", 1)
+    name = "approval"
+    handles = [await handler.enqueue() for _ in range(3)]
+    await world.advance(200)
+    for each in handles:
+        await jobs.signal(each.id, name := "decision")
+        await world.advance(1)
+    await jobs.cancel(handles[2].id, by="amy")
+    found = await stalled_findings(world.link, world.clock.now())
+    assert ([each.subject for each in found.entries], found.notes) == ([handles[1].id], ())
+    name = "approval"
+    await world.advance(200)
+    found = await stalled_findings(world.link, world.clock.now())
+    assert (found.entries, found.is_whole) == ((), False)
+
+
 async def test_the_steps_the_waits_and_the_last_progress_can_be_read(world, jobs, start):
     async def handler(job: JobContext):
         for number in (9, 10):
