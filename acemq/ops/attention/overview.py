@@ -52,15 +52,22 @@ async def read_overview(
     """
     limit = check_duration("within", within)
     services = sorted(sources.services, key=lambda each: each is not sources)
+    apps = {each.program.name for each in services if each.program is not None}
     found = await asyncio.gather(
-        *(_read_service(each, limit, check_schedules, waits_in_full, joins_partitions) for each in services)
+        *(_read_service(each, apps, limit, check_schedules, waits_in_full, joins_partitions) for each in services)
     )
     return joined_overview(services, found) if sources.other_services else found[0]
 
 
 async def _read_service(
-    sources: Sources, within: timedelta, check_schedules: ScheduleCheck, waits_in_full: bool, joins_partitions: bool
+    sources: Sources,
+    apps: set[str],
+    within: timedelta,
+    check_schedules: ScheduleCheck,
+    waits_in_full: bool,
+    joins_partitions: bool,
 ) -> Overview:
+    """`apps`: the names of all that are read. Each tells of the health of its own processes."""
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
@@ -83,7 +90,9 @@ async def _read_service(
     answers += further
     entries = [entry for each in answers for entry in each.findings.entries]
     if survey is not None:
-        entries += list(unhealthy_entries(survey.processes.answers, entries))
+        others = apps if sources.program is None else apps - {sources.program.name}
+        processes = [each for each in survey.processes.answers if each.process.name not in others]
+        entries += list(unhealthy_entries(processes, entries))
     statuses = tuple(dict.fromkeys(each.status for each in answers))
     notes = tuple(note for each in answers for note in each.findings.notes)
     holds = tuple(hold for each in answers for hold in each.findings.holds)
