@@ -43,13 +43,13 @@ async def test_a_workflow_shows_how_many_children_are_done_and_is_cancelled_with
         shown = await amy.open(f"jobs/{handle.id}")
         assert "Cancel its children" not in shown.text
         assert "1 child succeeded, 1 child dead, 1 child cancelled" in shown.text
-        assert "Next step: none, or requeue its cancelled children first" in shown.text
+        assert "Next step: none, or requeue it with its children (--children" in shown.text
         assert "Due" not in shown.text
         edit = await amy.press(shown, "Edit")
         assert edit.text.startswith(f"Jobs / {handle.id[:8]}…{handle.id[-4:]} / Edit ")
         await jobs.dead.requeue(handle.id, by="amy")
         await h.advance(1)
-        assert "Next step: requeue its cancelled children first" in (await amy.open(f"jobs/{handle.id}")).text
+        assert "Next step: requeue it with its children" in (await amy.open(f"jobs/{handle.id}")).text
 
 
 def document_of(jobs, pages, due):
@@ -109,6 +109,27 @@ async def test_a_requeue_reaches_each_level_and_leaves_a_workflow_whose_child_st
         await jobs.dead.requeue(first.id, by="amy")
         assert "Requeued 2 jobs." in (await amy.press(form, "Requeue them")).text
         assert (await world.run(handle)).state == "succeeded"
+
+
+async def test_the_form_and_the_act_refuse_a_requeue_while_a_child_is_stopping():
+    async with open_world() as world:
+        jobs, answers = world.jobs, []
+        amy = Visitor(Deck(jobs=jobs, authorize=by_header))
+
+        @jobs.task("page")
+        async def page():
+            await handle.cancel(children=True)
+            answers.append(await amy.open("acts/requeue-with-children", job=handle.id))
+            answers.append(await amy.post("acts/requeue-with-children", job=handle.id))
+
+        @jobs.task("document")
+        async def document(job: JobContext):
+            await job.wait_for_jobs("pages", [await job.step("start", page.options(delay=60).enqueue)])
+
+        handle = await document.enqueue()
+        await world.advance(120)
+        assert [(each.status, "still stopping (1)" in each.text) for each in answers] == [(400, True)] * 2
+        assert (await handle.get()).state == "dead"
 
 
 async def test_a_cancel_without_children_says_how_many_it_leaves():

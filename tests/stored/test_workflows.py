@@ -69,7 +69,7 @@ async def test_a_cancel_reaches_the_children_and_a_requeue_needs_them(opened_sho
     (parent,) = await listed(jobs, Place.DEAD, queue="documents")
     await jobs.dead.requeue(parent.id, by="amy")
     await jobs.run("documents", until_idle=True)
-    assert "children first" in (await jobs.get(parent.id)).last_error
+    assert "requeue it with its children" in (await jobs.get(parent.id)).last_error
 
 
 @written_since("0.9", DATABASES)

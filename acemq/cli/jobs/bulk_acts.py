@@ -179,7 +179,10 @@ def requeue_jobs(
             ids, by=actor, inspected=inspected, delay=delay, priority=priority, per_second=rate
         )
     )
-    return _report(store, "requeue", acted)
+    _report(store, "requeue", acted)
+    if len(ids) == 1 and (left := store.run(lambda jobs: family.describe_left_dead(jobs, ids[0]), has_own_limits=True)):
+        store.output.line(f"{left} If the job waits for them, it dies again; then repeat this with --children.")
+    return None
 
 
 def _repeat_steps(

@@ -17,8 +17,9 @@ from acemq.deck.views.jobs import SEARCH_FIELDS, show_details
 from acemq.deck.visit import Visit
 from acemq.jobs import CancelResult, JobRecord, JobState
 from acemq.jobs.admin.dead_jobs import check_requeue
+from acemq.jobs.admin.families import family_to_requeue
 from acemq.jobs.admin.readers import ALL
-from acemq.jobs.jobs import tasks_of
+from acemq.jobs.jobs import runtime_of, tasks_of
 from acemq.jobs.limits import check_job_name, check_note, check_text
 from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.tasks.records import REDACTED
@@ -271,6 +272,8 @@ async def _cancel_one(visit: Visit, *, children: bool = False) -> Response:
 async def _requeue_family_form(visit: Visit) -> ActForm:
     details = await ops.details(visit.jobs, visit.fields.required("job"))
     job = details.job
+    if job.state is JobState.DEAD:
+        await family_to_requeue(runtime_of(visit.jobs), job)
     if not details.cancelled_children:
         raise HTTPException(409, "This job is not dead, or none of its children is cancelled with it.")
     return ActForm(

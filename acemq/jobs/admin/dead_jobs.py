@@ -4,6 +4,7 @@ import sys
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
+from itertools import batched
 
 from msgspec.structs import asdict, replace
 
@@ -11,6 +12,7 @@ from acemq._util.builders import needs_await
 from acemq._util.checks import check_count, check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
+from acemq.jobs.admin.families import Family, family_to_requeue
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter, read_page
 from acemq.jobs.admin.step_repeats import StepRepeat, check_steps
@@ -109,6 +111,7 @@ class DeadJobs:
         delay: Duration | None = None,
         priority: int | None = None,
         repeat_step: str | Sequence[str] | None = None,
+        children: bool = False,
     ) -> Acted:
         """Let a dead job run again, with all its attempts. It keeps its id and its history.
 
@@ -116,11 +119,21 @@ class DeadJobs:
 
         `repeat_step` names failed steps or waits that are to run again although the workflow has gone on after them.
         Nothing is undone, so look at `steps_after` first: one of those may be a refund.
+
+        `children=True` first requeues the jobs that were cancelled with it, at any depth. Its other dead children are
+        skipped as `other_dead`. While some are still stopping, or if some are deleted, it raises `ConfigurationError`
+        and changes nothing. It is safe to repeat.
         """
-        if repeat_step is None:
+        check_kind("children", children, bool)
+        if children and repeat_step is not None:
+            raise ConfigurationError("children and repeat_step exclude each other; give one of them")
+        if repeat_step is None and not children:
             return await self.requeue_many([job_id], by=by, inspected=inspected, delay=delay, priority=priority)
         how = check_requeue(inspected, delay, priority, None)
         actor = actor_of(by)
+        if repeat_step is None:
+            job = await self.get(job_id)
+            return Acted(skipped={"gone": 1}) if job is None else await requeue_family(self._runtime, job, how, actor)
         if (repeat := await self._plan_repeat(job_id, repeat_step)) is None:
             return Acted(skipped={"gone": 1})
         store = await self._runtime.opened_apart("requeues a job")
@@ -222,6 +235,34 @@ class DeadJobs:
         """Delete up to 1,000 dead jobs by their ids, for good."""
         checked = check_ids(what), actor_of(by)
         return await (await self._runtime.opened_apart("purges a job")).purge(Place.DEAD, *checked)
+
+
+async def requeue_family(runtime: JobRuntime, job: JobRecord, how: Requeue, actor: Actor) -> Acted:
+    """Requeue the jobs that the cancel of a workflow has ended, at any depth, and then the workflow. Safe to repeat."""
+    requeue = _FamilyRequeue(await runtime.opened_apart("requeues a job"), how, actor)
+    await requeue.run([await family_to_requeue(runtime, job)])
+    return Acted(affected=requeue.affected, skipped=dict(requeue.skipped))
+
+
+class _FamilyRequeue:
+    def __init__(self, store: JobStore, how: Requeue, actor: Actor) -> None:
+        self._store = store
+        self._how = how
+        self._actor = actor
+        self.affected = 0
+        self.skipped = Counter[str]()
+
+    async def run(self, jobs: Sequence[Family]) -> bool:
+        """Return whether all are back. A job stays dead if one of its children does, as it would only die again."""
+        ready = [job.id for job in jobs if await self.run(job.cancelled)]
+        back = 0
+        for ids in batched(ready, JOBS_PER_TRANSACTION, strict=False):
+            acted = await self._store.requeue(ids, spread(self._how, self.affected), self._actor)
+            self.affected += acted.affected
+            self.skipped.update(acted.skipped)
+            back += acted.affected + acted.skipped.get("gone", 0)
+        self.skipped += Counter(children=len(jobs) - len(ready), other_dead=sum(job.other_dead for job in jobs))
+        return back == len(jobs)
 
 
 def with_filter(actor: Actor, match: JobFilter, *further: str) -> Actor:

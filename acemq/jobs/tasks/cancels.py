@@ -23,7 +23,8 @@ from acemq.jobs.values import (
 
 CANCEL_RETRY = RetryPolicy.exponential(1_000, first=1, ceiling=60)
 """Only the store can fail such a job, and the children would run on without it."""
-CHILDREN_FIRST = "requeue its cancelled children first, and then this job"
+CANCELLED_CHILDREN = "the cancel of this job has also cancelled"
+WITH_CHILDREN = "requeue it with its children (--children, or children=True)"
 
 
 async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
@@ -77,4 +78,12 @@ def note_for_children(parent_id: str, note: str) -> str:
 
 
 def is_cancelled_with(parent_id: str, job: JobRecord | JobStatus) -> bool:
-    return job.reason is DeadReason.CANCELLED and (job.cancel_note or "").startswith(note_for_children(parent_id, ""))
+    return job.reason is DeadReason.CANCELLED and _has_note_of(parent_id, job)
+
+
+def is_stopping_with(parent_id: str, job: JobStatus) -> bool:
+    return not job.has_ended and _has_note_of(parent_id, job)
+
+
+def _has_note_of(parent_id: str, job: JobRecord | JobStatus) -> bool:
+    return (job.cancel_note or "").startswith(note_for_children(parent_id, ""))

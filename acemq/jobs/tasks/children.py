@@ -9,11 +9,11 @@ from acemq.jobs.stores.half_done import SAGA_PREFIX
 from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
 from acemq.jobs.stores.signals import PREFIX
 from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children
-from acemq.jobs.tasks.child_records import enqueued_by, enqueued_ids, unpack_handles
+from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, enqueued_by, enqueued_ids, unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.values import Actor, CancelResult, FencedId, JobRecord, JobState, JobStatus
+from acemq.jobs.values import Actor, CancelResult, EncodedResult, FencedId, JobRecord, JobState, JobStatus
 
 type AnyJob = JobRecord | JobStatus
 
@@ -37,11 +37,23 @@ class Children:
         found = {each for step, ids in enqueued_ids(entries).items() if step not in of_undos for each in ids}
         for name in entries.keys() - undos:
             if not name.startswith(PREFIX):
-                result, stamp = self._reader.read(entries[name])
-                returned = unpack_handles(result, self._runtime) or []
-                handles = [returned] if isinstance(returned, JobHandle) else returned
-                found.update((each.id for each in handles if each.was_new), stamp.children if stamp else ())
+                found |= self._returned_in(entries[name])
         return sorted(found, reverse=True)
+
+    def _returned_in(self, entry: EncodedResult) -> set[str]:
+        result, stamp = self._reader.read(entry)
+        returned = unpack_handles(result, self._runtime) or []
+        handles = [returned] if isinstance(returned, JobHandle) else returned
+        return {each.id for each in handles if each.was_new}.union(stamp.children if stamp else ())
+
+    async def lost_among(self, job: AnyJob, deleted: set[str]) -> set[str]:
+        """Return the deleted children that the job can wait for, and whose ends it has not recorded."""
+        entries = await self._store.steps(job.id) if deleted else {}
+        returned = {
+            each for name in entries if not name.startswith(PREFIX) for each in self._returned_in(entries[name])
+        }
+        recorded = {name.rpartition(" ")[2] for name in entries if name.startswith((CHILD_RESULT, CHILD_DEATH))}
+        return (deleted & returned) - recorded
 
     async def of(self, job: AnyJob) -> list[JobStatus]:
         return await read_statuses(self._store, await self.ids_of(job))

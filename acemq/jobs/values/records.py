@@ -39,7 +39,7 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     held_by: HoldCause | None = None
     """The cause of the view `held`: an open breaker, or else the rate or throttled failure whose hold ends last."""
     reason: DeadReason | None = None
-    """Why it is dead. In any other state, why an earlier attempt has failed."""
+    """Why it is dead. In any other state, why an earlier attempt has failed, or why it was dead before a requeue."""
     due_at: datetime
     created_at: datetime
     eligible_since: datetime
@@ -308,7 +308,10 @@ class Acted(msgspec.Struct, frozen=True, kw_only=True):
 
     affected: int = 0
     skipped: Mapping[str, int] = {}
-    """Unchanged jobs by reason: `gone`, `key_held`, `dependency`, `needs_inspection`, `cancelled` or `over_cap`."""
+    """Unchanged jobs by reason: `gone`, `key_held`, `dependency`, `needs_inspection`, `cancelled` or `over_cap`.
+
+    A requeue with children also has `children` and `other_dead`.
+    """
     sample: tuple[str, ...] = ()
 
 

@@ -1,17 +1,12 @@
 """The children of a workflow for operators: what its cancel does to them, and their requeue with it."""
 
-from collections import Counter
-from collections.abc import Sequence
-from itertools import batched
-
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, JobRecord, Jobs, JobState, JobView
-from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, spread
+from acemq.jobs.admin.dead_jobs import requeue_family
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store, runtime_of
-from acemq.jobs.stores import JobStore
 from acemq.jobs.tasks.cancels import is_cancelled_with, unfinished_cancel
-from acemq.jobs.tasks.children import AnyJob, Children
+from acemq.jobs.tasks.children import Children
 from acemq.jobs.values import Requeue
 
 _HINDRANCES = {
@@ -68,32 +63,14 @@ async def describe_unfinished_cancel(jobs: Jobs, job: JobRecord) -> str | None:
     return f"It waits for {worker}. Until then, any child or deeper job that is not cancelled yet continues."
 
 
+async def describe_left_dead(jobs: Jobs, job_id: str) -> str:
+    """Say how many children a requeue without them leaves cancelled. The text is empty if there are none."""
+    job = await jobs.get(job_id)
+    cancelled = [] if job is None or is_saga(job) else await (await children_of(jobs)).cancelled_with(job)
+    return f"The requeue leaves {counted_children(len(cancelled), 'cancelled')}." if cancelled else ""
+
+
 async def requeue_with_children(jobs: Jobs, job_id: str, how: Requeue, *, by: Actor) -> Acted:
-    """Requeue the jobs that the cancel of a workflow has ended, at any depth, and then the workflow. Safe to repeat."""
     if (job := await jobs.dead.get(job_id)) is None:
         raise ConfigurationError(f"there is no dead job {job_id!r}; give the whole id of one")
-    requeue = _FamilyRequeue(await opened_store(jobs), await children_of(jobs), how, by)
-    await requeue.run([job])
-    return Acted(affected=requeue.affected, skipped=dict(requeue.skipped))
-
-
-class _FamilyRequeue:
-    def __init__(self, store: JobStore, children: Children, how: Requeue, actor: Actor) -> None:
-        self._store = store
-        self._children = children
-        self._how = how
-        self._actor = actor
-        self.affected = 0
-        self.skipped = Counter[str]()
-
-    async def run(self, jobs: Sequence[AnyJob]) -> bool:
-        """Return whether all are back. A job stays dead if one of its children does, as it would only die again."""
-        ready = [job.id for job in jobs if await self.run(await self._children.cancelled_with(job))]
-        back = 0
-        for ids in batched(ready, JOBS_PER_TRANSACTION, strict=False):
-            acted = await self._store.requeue(ids, spread(self._how, self.affected), self._actor)
-            self.affected += acted.affected
-            self.skipped.update(acted.skipped)
-            back += acted.affected + acted.skipped.get("gone", 0)
-        self.skipped += Counter(children=len(jobs) - len(ready))
-        return back == len(jobs)
+    return await requeue_family(runtime_of(jobs), job, how, by)

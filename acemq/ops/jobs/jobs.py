@@ -36,7 +36,7 @@ from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.limits import KEY_LIMIT, check_job_name, check_span, check_text
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.stores.rules import check_not_built_in
-from acemq.jobs.tasks.cancels import CHILDREN_FIRST
+from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN
 from acemq.jobs.tasks.key_signals import receiver_of
 from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
@@ -66,6 +66,7 @@ SKIP_REASONS = {
     "half_done": "a saga that is neither done nor undone; requeue it, or purge it by its id",
     "key_held": "another job holds the dedupe key",
     "needs_inspection": "the work may be half done; check its effects, then add --inspected",
+    "other_dead": "a child that was cancelled separately, or has failed, stays dead; requeue it by its id",
     "referred_to": "an unfinished job may still need its result; let that one end, or purge this one by its id",
 }
 """Explanations of the keys of `Acted.skipped`."""
@@ -169,8 +170,8 @@ def _next_step(
 ) -> str | None:
     if job.reason is None or job.state is not JobState.DEAD:
         return None
-    if CHILDREN_FIRST in (job.last_error or "") and job.reason is DeadReason.FATAL:
-        return CHILDREN_FIRST
+    if CANCELLED_CHILDREN in (job.last_error or "") and job.reason is DeadReason.FATAL:
+        return WITH_CHILDREN
     if saga is not None and job.reason is DeadReason.UNRESOLVED and "unresolved" in saga.steps.values():
         return _next_step_of_unresolved(job, saga, timeline)
     if failed_steps:
@@ -180,7 +181,7 @@ def _next_step(
     if job.reason is DeadReason.CANCELLED and any(
         (each.kind, each.state) == ("child", "cancelled") for each in timeline
     ):
-        return f"none, or {CHILDREN_FIRST}"
+        return f"none, or {WITH_CHILDREN}"
     return f"the saga is half done; {job.reason.next_step}" if saga and saga.is_half_done else job.reason.next_step
 
 

@@ -85,7 +85,7 @@ async def test_a_requeued_workflow_does_not_go_on_without_the_children_of_its_ca
             await world.advance(MINUTE)
             job = await handle.get()
             assert (job.state, job.reason) == ("dead", "fatal")
-            assert job.last_error.endswith(f"children first, and then this job: {' '.join(left)}")
+            assert f"cancelled {len(left)} of its children; requeue it with its children (--children" in job.last_error
             await jobs.dead.requeue(left[0], by="amy", delay=MINUTE / 2)
         await jobs.dead.requeue(handle.id, by="amy")
         await world.advance(MINUTE)

@@ -20,7 +20,7 @@ from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
-from acemq.jobs.tasks.cancels import CHILDREN_FIRST, is_cancelled_with
+from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN, is_cancelled_with
 from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
 from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, with_handles
 from acemq.jobs.tasks.context import WaitRequest
@@ -33,8 +33,6 @@ from acemq.jobs.worker.workflow.child_results import NO_RESULT, SHORTEST_INTERVA
 from acemq.jobs.worker.workflow.journal import Journal
 lazy from acemq.jobs.worker.context import WorkerContext
 lazy from acemq.jobs.worker.handling.job_run import JobRun
-
-MAX_NAMED_CHILDREN = 10
 
 
 class AwaitedJobs:
@@ -74,13 +72,10 @@ class AwaitedJobs:
             self.end = None
         elif not children.dead:
             self.end = WaitEnd()
-        elif cancelled := [job.id for job in children.dead if is_cancelled_with(self._journal.job.id, job)]:
+        elif cancelled := sum(is_cancelled_with(self._journal.job.id, job) for job in children.dead):
             # If they counted as outcomes, a requeued workflow would finish with only some of its results.
-            more = len(cancelled) - MAX_NAMED_CHILDREN
             raise FatalError(
-                f"wait {self._wait!r}: the cancel of this job has also cancelled {len(cancelled):,} of its children; "
-                f"{CHILDREN_FIRST}: {' '.join(cancelled[:MAX_NAMED_CHILDREN])}"
-                + (f" and {more:,} more, which its timeline lists" if more > 0 else "")
+                f"wait {self._wait!r}: {CANCELLED_CHILDREN} {cancelled:,} of its children; {WITH_CHILDREN}"
             )
         elif self._returns_exceptions:
             self.end = WaitEnd(deaths=await self._record_deaths())
