@@ -39,12 +39,16 @@ def agree(
         output.table(columns, rows, one_line_each=True)
     if preview.more:
         output.line(_MORE)
+    if preview.built_in:
+        output.line(f"Of {those}, this skips {preview.built_in:,} of acemq itself.")
     if most and not dry_run:
         ask_for_words(printable(f"{preview.verb.capitalize()} {those}?"), preview.words)
         return
     sample = [each.id for each in preview.examples]
-    output.json_result(most, skipped={}, took=timedelta(), sample=sample, more=preview.more, dry=dry_run)
-    output.line(f"This would {preview.verb} {those}." if most else f"No {thing} matches.")
+    affected = most - preview.built_in
+    skipped = {"built_in": preview.built_in} if preview.built_in else {}
+    output.json_result(affected, skipped=skipped, took=timedelta(), sample=sample, more=preview.more, dry=dry_run)
+    output.line(f"This would {preview.verb} {counted(affected, thing)}." if most else f"No {thing} matches.")
     raise typer.Exit(ExitCode.PARTLY if preview.more and not dry_run else ExitCode.DONE)
 
 

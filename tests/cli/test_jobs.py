@@ -137,6 +137,8 @@ async def test_a_workflow_shows_its_children_and_is_cancelled_with_them(jobs):
     handle = await parent.enqueue()
     await jobs.run("default", until_idle=True)
     assert "1 of 3 done" in (await run("show", handle.id)).out
+    dry = (await run("cancel", "--queue", "default", "--dry-run", "--json")).json
+    assert (dry["affected"], dry["skipped"]) == (3, {"built_in": 1})
     assert (await run("cancel", "--task", "parent", "--children", "--yes")).code == ExitCode.USAGE
     assert "leaves 2 unfinished children. To cancel those too" in " ".join((await run("cancel", handle.id)).out.split())
     ended = await run("cancel", handle.id, "--children")
@@ -148,5 +150,8 @@ async def test_a_workflow_shows_its_children_and_is_cancelled_with_them(jobs):
     assert sorted(job.task for job in (await jobs.dead.page()).rows) == ["child", "child", "parent"]
     assert "cancel of children" not in (await run("show", handle.id)).out
     assert (await run("requeue", "--task", "parent", "--children")).code == ExitCode.USAGE
+    said = " ".join((await run("requeue", handle.id)).out.split())
+    assert ("leaves 2 cancelled children" in said, "repeat this with --children" in said) == (True, True)
+    await jobs.run("default", until_idle=True)
     assert (await run("requeue", handle.id, "--children")).code == 0
     assert (await jobs.dead.page()).rows == []

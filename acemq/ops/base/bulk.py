@@ -81,6 +81,8 @@ class Preview[T](msgspec.Struct, frozen=True, kw_only=True):
     examples: Sequence[T]
     more: bool
     """Whether there are items beyond those that one act reads."""
+    built_in: int = 0
+    """Jobs of acemq itself that a filter has counted, and that a cancel skips."""
     hidden: int = 0
     """Messages that the broker has counted, and has not given to the preview."""
     ids: tuple[str, ...] = ()

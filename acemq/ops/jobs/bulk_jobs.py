@@ -93,7 +93,13 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
     page = await list_jobs(jobs, *selection.search(verb, scope.before), MAX_EXAMPLES)
     skipped = await cancelled_among(store, match, page.rows) if verb == "requeue" else set[str]()
     examples = [job for job in page.rows if job.id not in skipped and not _is_spared(verb, job)]
-    return Preview(verb=verb, scope=scope, examples=examples, more=not count.exact)
+    built_in = await _count_built_in(store, match) if verb == "cancel" and count.exact else 0
+    return Preview(verb=verb, scope=scope, examples=examples, more=not count.exact, built_in=min(built_in, scope.most))
+
+
+async def _count_built_in(store: JobStore, match: JobFilter) -> int:
+    matches = [replace(match, task=task) for task in BUILT_IN_TASKS if match.task in (None, task)]
+    return sum([(await store.count(Place.ACTIVE, each, MAX_ITEMS)).value for each in matches])
 
 
 def _is_spared(verb: JobVerb, job: JobRecord) -> bool:
