@@ -18,7 +18,8 @@ type _Read = Callable[[JobStore], Awaitable[JobUpdate | None]]
 class JobUpdate(msgspec.Struct, frozen=True):
     """How far a job has come.
 
-    The counts cover its open `wait_for_jobs`, or else the last one that has suspended it.
+    The counts cover its open `wait_for_jobs`, or else the last one that has suspended it. A cancel ends the job, and
+    with it the watch, before the children, so the last update may not count those as dead yet.
     """
 
     state: JobState

@@ -117,6 +117,15 @@ async def test_it_reads_once_a_second_however_fast_the_children_end_and_each_chi
     assert (counts((await following)[-1]), link.calls["statuses"], link.calls["state_of_job"]) == ((60, 0, 60), 1, 0)
 
 
+async def test_it_counts_the_children_of_a_cancel_as_dead(world, jobs):
+    handle = await document_task(jobs).enqueue()
+    await world.advance(1.5 * HOUR)
+    updates = handle.watch()
+    assert counts(await anext(updates)) == (1, 0, 4)
+    await handle.cancel(children=True)
+    assert [(each.state, *counts(each)) async for each in updates] == [("dead", 1, 3, 4)]
+
+
 async def test_it_ends_with_a_dead_job_and_refuses_an_unknown_one(world, jobs):
     document = document_task(jobs)
     await (handle := await document.enqueue()).cancel()
