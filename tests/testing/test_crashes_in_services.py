@@ -1,4 +1,7 @@
-"""What `crashes=True` finds in twenty small services, and that it raises no false alarm in their correct forms."""
+"""What `crashes=True` finds in twenty small services, and that it raises no false alarm in their correct forms.
+
+The mistakes are model-labelled, and were chosen with knowledge of the option.
+"""
 
 import os
 
