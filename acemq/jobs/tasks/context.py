@@ -286,8 +286,8 @@ class JobContext:
     async def step[*Ts, T](self, name: str, call: Callable[[*Ts], T], /, *args: *Ts, retry: RetryPolicy) -> T: ...
     @overload
     async def step[**P, T](self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
-    @needs_await("step_sync(…)")
-    async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:  # type: ignore[misc]
+    @needs_await("step_sync(…)")  # type: ignore[misc]
+    async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Make a call, and record its result. A later run of this job gets that result without the call.
 
         `name` must be unique within the job. The other arguments go to `call`, which runs in a thread unless it is

@@ -63,18 +63,19 @@ class PlainContext(JobContext):
             self._wait_for_loop()
         return inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED
 
+    # In a circle of imports, mypy does not yet know the type of a decorated method.
     step = _noted(JobContext.step)
     step_sync = _checked(JobContext.step_sync)
-    changed = _noted(JobContext.changed)
+    changed = _noted(JobContext.changed)  # type: ignore[has-type]
     changed_sync = _checked(JobContext.changed_sync)
-    now = _noted(JobContext.now)
-    sleep = _noted(JobContext.sleep)
+    now = _noted(JobContext.now)  # type: ignore[has-type]
+    sleep = _noted(JobContext.sleep)  # type: ignore[has-type]
     sleep_sync = _checked(JobContext.sleep_sync)
     wait_for = _noted(JobContext.wait_for)
     wait_for_sync = _checked(JobContext.wait_for_sync)
-    wait_for_any = _noted(JobContext.wait_for_any)
+    wait_for_any = _noted(JobContext.wait_for_any)  # type: ignore[has-type]
     wait_for_any_sync = _checked(JobContext.wait_for_any_sync)
     wait_for_jobs = _noted(JobContext.wait_for_jobs)
     wait_for_jobs_sync = _checked(JobContext.wait_for_jobs_sync)
-    finish_in = _noted(JobContext.finish_in)
+    finish_in = _noted(JobContext.finish_in)  # type: ignore[has-type]
     finish_in_sync = _checked(JobContext.finish_in_sync)
