@@ -38,7 +38,8 @@ class StepRepeat:
         for step in steps:
             if step not in failures:
                 problem = f"has done step {step!r}" if step in entries else f"has no recorded failure of step {step!r}"
-                advice = f"name one of {_listed(list(failures))}" if failures else "a plain requeue is enough"
+                advised = steps_to_advise(job, failures)
+                advice = f"name one of {_listed(advised)}" if advised else "a plain requeue is enough"
                 raise ConfigurationError(f"job {job.id} {problem}; {advice}")
         self._job = job
         self._notes = notes_of(entries, with_repaired=True)
@@ -97,6 +98,13 @@ def final_failures(entries: Entries, *, with_repaired: bool = False) -> dict[str
     failures = (note for note in notes if note.kind in ("failed", "cancelled"))
     of_steps = {note.name: note for note in failures if note.name not in entries and note.saga_step is None}
     return _failed_waits(entries, notes, with_repaired=with_repaired) | of_steps
+
+
+def steps_to_advise(job: JobRecord, failures: Mapping[str, Note]) -> list[str]:
+    """Many workflows expect the timeout of a wait, and go on by design. Only one that has ended the job counts."""
+    timeouts = (name for name, note in failures.items() if note.entry and note.error_type == WaitTimeoutError.__name__)
+    passed = {name for name in timeouts if str(WaitTimeoutError(name)) not in (job.last_error or "")}
+    return [name for name in failures if name not in passed]
 
 
 def _failed_waits(entries: Entries, notes: Sequence[Note], *, with_repaired: bool) -> dict[str, Note]:

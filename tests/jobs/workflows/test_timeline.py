@@ -293,6 +293,21 @@ async def test_an_expected_timeout_is_not_offered_as_the_repair_of_another_error
     assert (await failed_steps_of(jobs, job), "--repeat-step" in job.last_error) == ([], False)
 
 
+@pytest.mark.parametrize("failure", ["step", "wait"])
+async def test_a_timeout_is_not_offered_as_the_repair_of_errors_in_its_handler(world, jobs, start, step, failure):
+    async def handler(job: JobContext):
+        try:
+            await job.wait_for("order", None, timeout=3)
+        except TimeoutError:
+            await step(job, "remind")
+            await (job.step("charge", int, "x") if failure == "step" else job.wait_for("grace", None, timeout=3))
+
+    job = await world.run(await start(handler, retry=NONE))
+    assert (job.state, await failed_steps_of(jobs, job), "--repeat-step" in job.last_error) == ("dead", [], False)
+    with pytest.raises(ConfigurationError, match="a plain requeue is enough"):
+        await jobs.dead.requeue(job.id, by="amy", repeat_step="charge")
+
+
 @pytest.fixture
 def reporting(step):
     async def handler(job: JobContext):
