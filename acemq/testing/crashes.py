@@ -1,6 +1,7 @@
 """The record of the crashes that one harness has simulated, and of the repeats that have gone wrong."""
 
 import logging
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any
 
@@ -35,6 +36,8 @@ class Crashes:
         """The test has left its block, so nothing would run a repeat."""
         self.lost_steps: dict[str, set[str]] = {}
         """The ids of the jobs that have met a crash, each with the lost steps that it has not recorded since."""
+        self.restarts = Counter[str]()
+        """How often each job has restarted."""
         self._places: dict[Hashable, str] = {}
         self._rules: dict[Hashable, str] = {}
         self._problems: dict[Hashable, str] = {}

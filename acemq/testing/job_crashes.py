@@ -1,5 +1,6 @@
 """Simulated crashes of jobs: before a direct send, and before the record of a step, restart or success."""
 
+from collections.abc import Hashable
 from typing import Any, cast
 
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
@@ -67,14 +68,14 @@ class CrashingRuns(Runs):
             elif work in lost and not has_crashed:
                 lost.remove(work)
                 if state in ("failed", "unresolved"):
-                    self._crashes.note_problem((job.id, work), "has failed")
+                    self._crashes.note_problem(self._point(job, work), "has failed")
         self._stop_if_crashed(run)
 
     def _reach_end(self, run: JobRun, end: str, rule: str) -> None:
         job = run.job.job
         if job not in self._crashed:
             for work in sorted(self._crashes.lost_steps.get(job.id, ())):
-                self._crashes.note_problem((job.id, work), "has taken another path, and has left out that step")
+                self._crashes.note_problem(self._point(job, work), "has taken another path, and has left out that step")
             self._strikes(run, end, f"the record of {end}", rule)
 
     def _strikes(self, run: JobRun, work: str, place: str, rule: str) -> bool:
@@ -83,11 +84,15 @@ class CrashingRuns(Runs):
         is_ending = run.cancelled is not None or run.is_cancel_requested
         if job not in self._crashed and (is_ending or not is_repeatable or run.job.task == WAKE_TASK):
             return False
-        if not self._crashes.strikes((job.id, work), f"{place} of job {job.id} ({run.job.task})", rule):
+        if not self._crashes.strikes(self._point(job, work), f"{place} of job {job.id} ({run.job.task})", rule):
             return False
         self._crashes.lost_steps.setdefault(job.id, set())
         self._crashed.add(job)
         return True
+
+    def _point(self, job: FencedId, work: str) -> Hashable:
+        """After a restart, a step is new work under its old name. Only the first restart itself meets a crash."""
+        return job.id, work, 0 if work == _RESTART else self._crashes.restarts[job.id]
 
     def _stop_if_crashed(self, run: JobRun) -> None:
         if run.job.job in self._crashed:
@@ -101,11 +106,13 @@ class CrashingRuns(Runs):
                 self._reach_end(run, _SUCCESS, _SUCCESS_RULE)
             elif isinstance(outcome, Snooze) and outcome.restart is not None:
                 self._reach_end(run, _RESTART, _STEP_RULE)
+                if job not in self._crashed:
+                    self._crashes.restarts[job.id] += 1
             elif isinstance(outcome, Retry | Bury) and outcome.failure and run.cancelled is None:
                 how = f"has failed with {outcome.failure.error_type}: {outcome.failure.text}"
-                self._crashes.note_problem((job.id, _SUCCESS), how)
+                self._crashes.note_problem(self._point(job, _SUCCESS), how)
                 if (step := f"step {run.findings.raised_in!r}") in self._crashes.lost_steps.get(job.id, ()):
-                    self._crashes.note_problem((job.id, step), how)
+                    self._crashes.note_problem(self._point(job, step), how)
         super()._settle(run, GiveBack(job=job, most=job.fence + MAX_CRASHES) if job in self._crashed else outcome)
 
 
