@@ -51,7 +51,7 @@ from acemq.jobs.limits import (
 from acemq.jobs.stores.saga_marks import SAGA_HEADER
 from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
-from acemq.jobs.tasks.context import DirectCall, JobContext
+from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall, JobContext
 from acemq.jobs.tasks.results import ResultCodec, declares_restart, result_type
 from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
 from acemq.jobs.values import (
@@ -301,10 +301,12 @@ class ConfiguredTask[**P, R]:
         if self.defaults.group_rate is not None and self._options.group is None:
             raise JobRefusedError("task", self.name, "has a group_rate, so its calls need a group: options(group=…)")
         try:
-            arguments = self.arguments.bind(args, kwargs)
-        except TypeError as error:
-            raise TypeError(f"{error}{_advice_on_options(kwargs.keys() - self.arguments.names)}") from None
-        payload, content_type = self.arguments.encode(arguments)
+            payload, content_type = self._encode(args, kwargs)
+        except (TypeError, JobRefusedError) as error:
+            job = CURRENT_JOB.get()
+            if job is not None and job.task == self.name and declares_restart(self._function):
+                raise FatalError(str(error)) from error  # Each retry would call its restart in the same way.
+            raise
         return Call(
             task=self.name,
             payload=payload,
@@ -312,6 +314,13 @@ class ConfiguredTask[**P, R]:
             options=self._options,
             defaults=self.defaults,
         )
+
+    def _encode(self, args: tuple[object, ...], kwargs: Mapping[str, object]) -> tuple[str, str]:
+        try:
+            arguments = self.arguments.bind(args, kwargs)
+        except TypeError as error:
+            raise TypeError(f"{error}{_advice_on_options(kwargs.keys() - self.arguments.names)}") from None
+        return self.arguments.encode(arguments)
 
     @overload
     async def enqueue[T](

@@ -162,6 +162,19 @@ async def test_crashes_repeat_an_effect_outside_of_steps_before_the_first_restar
     assert calls == [0, 0, 1, 2]
 
 
+async def test_crashes_repeat_a_step_after_each_restart():
+    jobs, calls = Jobs("memory://"), []
+
+    @jobs.task("t", retry_after_crash=True)
+    async def task(job: JobContext, month: int) -> JobRestart | None:
+        await job.step("charge", calls.append, month)
+        return JobRestart(task.call(month + 1)) if month < 2 else None
+
+    async with JobsHarness(jobs, crashes=True) as harness:
+        await harness.run(await task.enqueue(0))
+    assert calls == [0, 0, 1, 1, 2, 2]
+
+
 async def test_a_direct_call_returns_the_restart(jobs):
     @jobs.task("t")
     async def task(job: JobContext, month: int) -> JobRestart:
@@ -179,6 +192,8 @@ async def test_a_direct_call_returns_the_restart(jobs):
         (lambda task, other: task, "got a Task; write JobRestart(task.call(…))"),
         (lambda task, other: task.options(delay=1).call("ada", ""), "a call with options"),
         (lambda task, other: task.options(group="b").call("ada", ""), "names another group"),
+        (lambda task, other: task.call("ada"), "missing a required argument: 'text'"),
+        (lambda task, other: task.call("ada", 7), "do not fit task 't'"),
         (lambda task, other: other.call(), "keeps its task 't'"),
         (lambda task, other: task.call("ben", ""), "another idempotency key"),
         (lambda task, other: task.call("ada", "x" * 2_000_000), "arguments of more than"),
@@ -197,6 +212,20 @@ async def test_a_wrong_restart_is_fatal_and_changes_nothing(world, jobs, wrong, 
     assert error in job.last_error
     assert (job.reason, "first" in job.payload) == ("fatal", True)
     assert [each.name for each in await jobs.read.steps(handle.id)] == ["charge"]
+
+
+@pytest.mark.parametrize("form", ["async", "plain"])
+async def test_a_call_that_is_returned_without_a_restart_is_fatal(world, jobs, form):
+    async def handler(job: JobContext) -> JobRestart | None:
+        return task.call()
+
+    def plain(job: JobContext) -> JobRestart | None:
+        return task.call()
+
+    task = jobs.task("t")(handler if form == "async" else plain)
+    job = await world.run(await task.enqueue())
+    assert job.reason == "fatal"
+    assert "return JobRestart(task.call(…))" in job.last_error
 
 
 async def test_a_task_without_a_context_cannot_restart(world, jobs):

@@ -34,7 +34,7 @@ from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
 from acemq.jobs.tasks.snooze import JobRestart
 from acemq.jobs.tasks.store_calls import try_again
-from acemq.jobs.tasks.task import JobIdempotency, Task
+from acemq.jobs.tasks.task import Call, JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,
     CompletedKey,
@@ -443,8 +443,7 @@ class JobRun:
             self.branches = None
             if self.workflow is not None:
                 await self._end_call(branches, None)
-            if self._has_seen_stop:
-                self.check_return(result)
+            self.check_return(result)
             return result
         finally:
             self.branches = None
@@ -458,7 +457,15 @@ class JobRun:
             self.raise_fault()
 
     def check_return(self, result: object) -> None:
-        """Raise if the handler may have left its work because of `job.cancelled`. Call it before any commit."""
+        """Raise if the handler may have left its work because of `job.cancelled`, or meant to restart.
+
+        Call it before any commit.
+        """
+        if isinstance(result, Call) and self.task.declares_restart:
+            raise FatalError(
+                "the task has returned a call, which restarts nothing; "
+                "return JobRestart(task.call(…)), and then requeue the job"
+            )
         if result is None and self._has_seen_stop and not self.is_suspended and self.own_end.transaction is None:
             raise FatalError(
                 f"the task has returned None after job.cancelled was '{self.cancelled}', so it may be half done; "
