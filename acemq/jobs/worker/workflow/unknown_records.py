@@ -23,6 +23,7 @@ lazy from acemq.jobs.worker.handling.job_run import JobRun
 log = logging.getLogger("acemq")
 
 _AFTER_DEPLOY = "if a deploy has changed the steps on purpose, raise the version= of the task"
+_FOR_WORKFLOW = "and put the change under job.changed(…), or it applies to this job at once"
 
 
 async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Journal, replay: HandlerReplay) -> None:
@@ -30,9 +31,10 @@ async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Jour
     if not (missing := replay.missing()):
         return
     version = run.task.defaults.version
+    advice = _AFTER_DEPLOY if run.task.defaults.is_saga else f"{_AFTER_DEPLOY}, {_FOR_WORKFLOW}"
     if missed := [note for note in replay.calls_missed_after_race() if note.version >= version]:
         raise UnreadableResultError(
-            f"the code would go on without the recorded {_describe(missed[0].name)}; {_AFTER_DEPLOY}. "
+            f"the code would go on without the recorded {_describe(missed[0].name)}; {advice}. "
             "Otherwise a race or a value outside of steps has changed the path, and belongs in a step"
         )
     questions = [
@@ -46,7 +48,7 @@ async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Jour
     started_at = worker.describe().started_at
     has_all_runs = all(each.worker == worker.id and each.ended_at >= started_at for each in runs)
     if not has_all_runs and (name in questions or await _awaits_younger_worker(runs, worker, journal)):
-        raise UnreadableResultError(f"the code would go on without the recorded {record}; {_AFTER_DEPLOY}")
+        raise UnreadableResultError(f"the code would go on without the recorded {record}; {advice}")
     if f"{VERSION}{version}" in journal.entries:  # The job comes from a lower version, so the change is intended.
         log.info("job %s goes on with the changed steps of version %d", journal.job.id, version)
     else:
