@@ -5,6 +5,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import NotWaitingError
+from acemq.jobs import JobFilter
 from acemq.testing import JobsHarness
 
 DAY = timedelta(days=1)
@@ -24,7 +25,7 @@ async def test_a_subscription_renews_pauses_twice_and_is_cancelled(module, clien
     async with JobsHarness(module.jobs, crashes=crashes) as h:
         await module.subscribe("ada")
         await h.advance(45 * DAY)
-        await module.subscribe("ada")
+        assert not await module.subscribe("ada")
         for number, (order, days, paid) in enumerate(
             [("pause", 200, 2), ("resume", 10, 3), ("pause", 5, 3), ("resume", 14, 3), ("resume", 2, 4)]
         ):
@@ -51,6 +52,29 @@ async def test_dunning_ends_after_three_reminders_or_with_a_cancel(module, clien
     assert (kinds(clients), clients.billing.paid) == (["remind"] * reminders + ["close"], {})
 
 
+async def test_a_pause_during_dunning_stops_the_charges_until_the_resume(module, clients):
+    async with JobsHarness(module.jobs) as h:
+        clients.billing.declined.add("ada")
+        assert await module.subscribe("ada")
+        await h.advance(DAY)
+        clients.billing.declined.clear()
+        for order, paid in (("pause", 0), ("resume", 1)):
+            await module.change("ada", order, order)
+            await h.advance(20 * DAY)
+            assert len(clients.billing.paid) == paid
+
+
+async def test_the_fee_is_paid_after_a_declined_card(snippet, clients):
+    module = snippet("jobs/subscriptions_with_fee.py")
+    async with JobsHarness(module.jobs) as h:
+        clients.billing.declined.add("ada")
+        await module.subscription.enqueue("ada", None, False)
+        await h.advance(DAY)
+        clients.billing.declined.clear()
+        await h.advance(5 * DAY)
+    assert list(clients.billing.paid.values()) == [1_000]
+
+
 async def test_a_cancel_during_an_outage_is_read_after_the_requeue(module, clients, monkeypatch):
     async def fail(*_, **__):
         raise ConnectionError
@@ -62,7 +86,8 @@ async def test_a_cancel_during_an_outage_is_read_after_the_requeue(module, clien
             outage.setattr(clients.billing, "charge", fail)
             await h.advance(70 * DAY)
         await module.change("ada", "cancel", "request")
-        (dead,) = await h.dead()
+        (dead,) = (await module.jobs.dead.page(JobFilter(dedupe_key="ada"))).rows
+        assert "--repeat-step" not in dead.last_error
         await module.jobs.dead.requeue(dead.id, by="amy")
         await h.advance(100 * DAY)
     assert (len(clients.billing.paid), kinds(clients)) == (2, ["close"])

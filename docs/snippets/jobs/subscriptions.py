@@ -1,3 +1,4 @@
+from contextlib import suppress
 from datetime import datetime, timedelta
 
 from clients import billing
@@ -19,17 +20,15 @@ async def subscription(
     due = max(due or now, now)  # The months of a pause are not charged.
     timeout = None if is_paused else due - now
     try:
-        order, _ = await job.wait_for_any("order", ORDERS, timeout=timeout)
+        event, _ = await job.wait_for_any("order", ORDERS, timeout=timeout)
     except TimeoutError:
-        if await collect(job, customer):
-            due += 30 * DAY
-            return JobRestart(subscription.call(customer, due, is_paused))
-    else:
-        if order != "cancel":
-            is_paused = order == "pause"
-            return JobRestart(subscription.call(customer, due, is_paused))
-    await job.step("close", billing.close, customer)
-    return None
+        event = await collect(job, customer)
+    if event == "cancel":
+        await job.step("close", billing.close, customer)
+        return None
+    if event == "paid":
+        due += 30 * DAY
+    return JobRestart(subscription.call(customer, due, event == "pause"))
 
 
 # [collect]
@@ -37,25 +36,24 @@ async def charge(customer: str, cents: int) -> bool:
     return await billing.charge(customer, cents, key=current_job().step_key)
 
 
-async def collect(job: JobContext, customer: str) -> bool:
+async def collect(job: JobContext, customer: str) -> str:
     for number in range(3):
         if await job.step(f"charge {number}", charge, customer, 900):
-            return True
+            return "paid"
         await job.step(f"remind {number}", billing.remind, customer)
-        try:
-            await job.wait_for(
-                f"grace {number}", None, signal="cancel", timeout=3 * DAY
-            )
-        except TimeoutError:
-            continue
-        break
-    return False
+        with suppress(TimeoutError):
+            grace = f"grace {number}"
+            order, _ = await job.wait_for_any(grace, ORDERS, timeout=3 * DAY)
+            if order != "resume":
+                return order
+    return "cancel"
 
 
 # [senders]
-async def subscribe(customer: str) -> None:
+async def subscribe(customer: str) -> bool:
     keyed = subscription.options(dedupe=Dedupe(customer, until=Until.DONE))
-    await keyed.enqueue(customer, due=None, is_paused=False)
+    handle = await keyed.enqueue(customer, due=None, is_paused=False)
+    return handle.was_new
 
 
 async def change(customer: str, order: str, request_id: str) -> None:

@@ -1,5 +1,6 @@
 """The next release of `subscriptions.py`."""
 
+from contextlib import suppress
 from datetime import datetime, timedelta
 
 from clients import billing
@@ -20,17 +21,15 @@ async def subscription(
     due = max(due or now, now)  # The months of a pause are not charged.
     timeout = None if is_paused else due - now
     try:
-        order, _ = await job.wait_for_any("order", ORDERS, timeout=timeout)
+        event, _ = await job.wait_for_any("order", ORDERS, timeout=timeout)
     except TimeoutError:
-        if await collect(job, customer):
-            due += 30 * DAY
-            return JobRestart(subscription.call(customer, due, is_paused))
-    else:
-        if order != "cancel":
-            is_paused = order == "pause"
-            return JobRestart(subscription.call(customer, due, is_paused))
-    await job.step("close", billing.close, customer)
-    return None
+        event = await collect(job, customer)
+    if event == "cancel":
+        await job.step("close", billing.close, customer)
+        return None
+    if event == "paid":
+        due += 30 * DAY
+    return JobRestart(subscription.call(customer, due, event == "pause"))
 
 
 async def charge(customer: str, cents: int) -> bool:
@@ -38,18 +37,15 @@ async def charge(customer: str, cents: int) -> bool:
 
 
 # [fee]
-async def collect(job: JobContext, customer: str) -> bool:
-    if await job.changed("fee"):
-        await job.step("fee", charge, customer, 100)
+async def collect(job: JobContext, customer: str) -> str:
+    cents = 1_000 if await job.changed("fee") else 900
     for number in range(3):
-        if await job.step(f"charge {number}", charge, customer, 900):
-            return True
+        if await job.step(f"charge {number}", charge, customer, cents):
+            return "paid"
         await job.step(f"remind {number}", billing.remind, customer)
-        try:
-            await job.wait_for(
-                f"grace {number}", None, signal="cancel", timeout=3 * DAY
-            )
-        except TimeoutError:
-            continue
-        break
-    return False
+        with suppress(TimeoutError):
+            grace = f"grace {number}"
+            order, _ = await job.wait_for_any(grace, ORDERS, timeout=3 * DAY)
+            if order != "resume":
+                return order
+    return "cancel"

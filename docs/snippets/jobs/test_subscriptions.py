@@ -21,4 +21,4 @@ async def test_the_fee_begins_with_the_next_renewal() -> None:
     async with JobsHarness(branch.jobs, clock=clock, store=store) as h:
         billing.declined.clear()
         await h.advance(30 * DAY)
-    assert list(billing.paid.values()) == [900, 100, 900]
+    assert list(billing.paid.values()) == [900, 1_000]
