@@ -54,6 +54,7 @@ cast("dict[str, object]", _templates.filters).update(
     error_line=error_line,
     format_body=facts.format_body,
     handler_time=handler_time,
+    has_stalled=facts.has_stalled,
     is_step_retrying=is_step_retrying,
     job_facts=facts.job_facts,
     cause_of_hold=facts.cause_of_hold,

@@ -6,6 +6,7 @@ import re
 import msgspec
 
 from acemq.jobs.formats.headers import expiry_of, is_reserved, timeout_of
+from acemq.jobs.formats.stalls import STALLED
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.stores.signals import BUILT_IN_PURPOSES
 from acemq.jobs.tasks.deaths import error_line
@@ -88,6 +89,10 @@ def format_body(body: bytes, *, is_ascii: bool = False) -> str:
         return part.decode() + cut
     except UnicodeDecodeError:
         return part.hex(" ", 4) + cut
+
+
+def has_stalled(details: JobDetails) -> bool:
+    return any(name == "note" and STALLED in str(value) for name, value in job_facts(details))
 
 
 def job_facts(details: JobDetails) -> Facts:

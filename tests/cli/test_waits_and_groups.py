@@ -95,7 +95,9 @@ async def test_a_signal_by_key_is_kept_for_a_job_that_has_failed(jobs):
     assert (await handle.get()).reason == "transient"
     without_id = await run("signal", "o-7", "paid", "49", "--task", "order")
     assert (without_id.code, "needs --id" in without_id.err) == (2, True)
-    assert (await run("signal", "o-8", "paid", "49", "--task", "order", "--id", "a")).code == 1
+    unknown = await run("signal", "o-8", "paid", "49", "--task", "order", "--id", "a")
+    assert (unknown.code, "check the key and the task's name" in unknown.err) == (1, True)
+    assert "add --task" in (await run("signal", "o-7", "paid", "49")).err
     assert f"job {handle.id} is dead" in await said("signal", "o-7", "paid", "49", "--task", "order", "--id", "a")
     await jobs.dead.requeue(handle.id, by="amy")
     await jobs.run("default", until_idle=True)

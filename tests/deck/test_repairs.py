@@ -8,7 +8,7 @@ from pydantic import BaseModel
 
 from acemq import App, MemoryJobStore, RetryPolicy, Topology
 from acemq.deck import Deck
-from acemq.jobs import Jobs, Place
+from acemq.jobs import JobContext, Jobs, Place
 from tests.deck.shop import Visitor, by_header
 from tests.support.waiting import until
 
@@ -57,6 +57,20 @@ async def test_a_dedupe_key_finds_a_job_and_results_need_the_role_operate(calm_s
         visitor = Visitor(calm_shop.deck(), role)
         assert "Job fulfil is dead" in (await visitor.open("explain/order-0")).text
         assert ("receipt-7" in (await visitor.open(f"jobs/{id}")).html) == (role == "operate")
+
+
+async def test_the_page_of_a_job_says_that_it_has_stalled(calm_shop, amy):
+    @calm_shop.jobs.task("approve", queue="workflows")
+    async def approve(job: JobContext) -> None:
+        await job.wait_for(name, None)
+
+    name, handle = "approval", await approve.enqueue()
+    await calm_shop.run_workflows()
+    assert "stalled" not in (await amy.open(f"jobs/{handle.id}")).text
+    await calm_shop.jobs.signal(handle.id, name)
+    name = "decision"
+    await calm_shop.run_workflows()
+    assert "It has stalled" in (await amy.open(f"jobs/{handle.id}")).text
 
 
 async def test_a_fault_names_the_step_that_a_plain_requeue_does_not_repeat(calm_shop, amy):

@@ -64,7 +64,10 @@ async def receiver_of(store: JobStore, tasks: Sequence[str], key: str, name: str
         return holder
     if (ended := _newest([dead, *await _last_ended(store, Place.ARCHIVE, tasks, key)])) is not None:
         return ended.id
-    why = "is not in the store; a job has its key until its end if you enqueue it with Dedupe(key, until=Until.DONE)"
+    why = (
+        "is not in the store; check the key and the task's name. "
+        "A job has its key until its end if you enqueue it with Dedupe(key, until=Until.DONE)"
+    )
     raise NotWaitingError(f"{key!r} of task {tasks[0]!r}", name, why)
 
 

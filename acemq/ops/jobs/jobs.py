@@ -8,7 +8,7 @@ import msgspec
 
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration
-from acemq.errors import ConfigurationError, UnknownQueueError, WaitTimeoutError
+from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs import (
     Acted,
     Actor,
@@ -29,13 +29,14 @@ from acemq.jobs import (
     TimelineEntry,
 )
 from acemq.jobs.admin.dead_jobs import newest_jobs
-from acemq.jobs.admin.step_repeats import final_failures
+from acemq.jobs.admin.step_repeats import final_failures, steps_to_advise
 from acemq.jobs.admin.timeline import read_timeline
 from acemq.jobs.formats.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.limits import KEY_LIMIT, check_job_name, check_span, check_text
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.stores.rules import check_not_built_in
+from acemq.jobs.stores.signals import ALLOW
 from acemq.jobs.tasks.cancels import CHILDREN_FIRST
 from acemq.jobs.tasks.key_signals import receiver_of
 from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, unread_after_success
@@ -152,10 +153,7 @@ async def failed_steps_of(jobs: Jobs, job: JobRecord) -> list[str]:
     if job.state is not JobState.DEAD:
         return []
     store = await opened_store(jobs)
-    failures = final_failures(await store.steps(job.id))
-    # Many workflows expect the timeout of a wait, and go on by design.
-    expected = None if job.error_type == WaitTimeoutError.__name__ else WaitTimeoutError.__name__
-    return [name for name, note in failures.items() if not (note.entry and note.error_type == expected)]
+    return steps_to_advise(job, final_failures(await store.steps(job.id)))
 
 
 async def _unread_signals(jobs: Jobs, job: JobRecord) -> list[str]:
@@ -242,8 +240,9 @@ async def signal(
     jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor, id: str | None = None
 ) -> tuple[bool, str]:
     """Send a signal whose value is given as JSON. Returns whether it counts, and what happens now."""
+    if (job := await jobs.get(job_id)) is None:
+        raise _no_job(job_id, "give its whole id, or for a dedupe key, add --task and --id")
     value = None if json is None else read_value(json, await awaited_type(jobs, job_id, name))
-    job = await find_job(jobs, job_id)
     waits = await jobs.read.waits(job.id)
     awaited = [each for wait in waits for each in wait.signal_names]
     if not await jobs.signal(job_id, name, value, id=id, by=by):
@@ -252,6 +251,8 @@ async def signal(
         return False, f"The job has had a signal {name!r} before. It takes the first one that fits its type."
     if job.state is JobState.DEAD:
         return True, f"Signal {name!r} is kept, but job {job.id} is dead. It reads the signal after a requeue."
+    if name == ALLOW:
+        return True, f"The permission for {value!r} is sent. A job that has stalled there goes on now."
     if name in awaited:
         return True, f"Signal {name!r} is sent."
     instead = f" Now it waits for: {', '.join(map(repr, awaited))}." if awaited else ""

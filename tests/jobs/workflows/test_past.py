@@ -21,6 +21,7 @@ from acemq import (
 from acemq.jobs import JobContext, JobRestart, Jobs, current_job
 from acemq.jobs.worker.workflow import names
 from acemq.ops.attention.stalled_jobs import stalled_findings
+from acemq.ops.jobs import jobs as ops
 from acemq.testing import JobsHarness
 from tests.jobs.databases import async_engine, job_store, new_database
 
@@ -114,6 +115,17 @@ async def test_a_stall_names_its_step_and_the_ways_out_and_tries_ever_less_often
     for text in (service.stalls[0], entry.detail):
         assert "wait 'month 0' as finished, but would now run the new step 'fee 0'" in text
         assert 'job.changed(…) or the old code, or signal acemq.allow with "fee 0"' in text
+
+
+async def test_the_overview_counts_the_stalled_jobs_of_a_task_and_a_permission_is_confirmed(service):
+    async with service.build(service.billing()) as (_, harness):
+        await service.task.enqueue()
+        await harness.advance(1.5 * MONTH)
+    async with service.build(service.billing(always)) as (jobs, harness):
+        await harness.advance(MONTH)
+        (entry,) = (await stalled_findings(service.store, service.clock.now())).entries
+        assert entry.detail.startswith("2 jobs of t cannot go on; the last one: has recorded")
+        assert (await ops.signal(jobs, service.id, "acemq.allow", '"fee 0"', by="amy"))[1].startswith("The permission")
 
 
 @pytest.mark.parametrize("options", [{}, {"codec": ENCRYPTED}], ids=["plain", "encrypted"])
@@ -331,7 +343,7 @@ def not_awaited(job: JobContext):
 @pytest.mark.parametrize(
     ("handler", "error"),
     [
-        (twice, "occurs twice"),
+        (twice, "occurs twice in this run; in a loop, give each round its own name"),
         (within_a_step, "is inside step 'charge'"),
         (without_a_name, "name of the change"),
         (blocking, "would block the event loop"),

@@ -32,7 +32,8 @@ class Names:
 
     def take_change(self, step: str) -> None:
         if step in self.changes:
-            raise FatalError(f"{step!r} occurs twice in this run; keep its answer, or in a loop, add the item's id")
+            advice = "in a loop, give each round its own name; elsewhere, keep its answer"
+            raise FatalError(f"{step!r} occurs twice in this run; {advice}")
         self.changes.add(step)
 
     def free(self, name: str) -> None:
