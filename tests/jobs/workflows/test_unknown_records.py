@@ -95,7 +95,7 @@ async def test_a_forgotten_version_is_named_everywhere_and_can_be_made_up_for(de
     await deploys.run("reserve ok", 1)
     await deploys.run(new, 2)
     assert "version=" in caplog.text
-    assert "job.changed" in caplog.text
+    assert ("job.changed" in caplog.text) is ("task=saga." not in caplog.text), "a saga cannot call it"
     assert "version=" in await deploys.overview()
     assert await deploys.run(new, 61) == ("dead", "reserve")
     assert "version=" in (await deploys.requeue()).last_error
