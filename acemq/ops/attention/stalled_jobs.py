@@ -18,20 +18,22 @@ _CUT_NOTE = "Many jobs have stalled before, and only the newest were checked; th
 async def stalled_findings(store: JobStore, now: datetime) -> Findings:
     """Each task gets one entry, for the job that has stalled last."""
     stalled_at, is_cut = await _recorded_stalls(store)
-    entries: dict[str, Entry] = {}
-    checked = 0
-    for job in await read_statuses(store, stalled_at):
-        if job.has_ended or job.task in entries:
-            continue
-        if checked == MAX_CHECKED_JOBS:
-            is_cut = True
-            break
-        checked += 1
+    unfinished = [job for job in await read_statuses(store, stalled_at) if not job.has_ended]
+    is_cut = is_cut or len(unfinished) > MAX_CHECKED_JOBS
+    notes: dict[str, dict[str, str]] = {}
+    for job in unfinished[:MAX_CHECKED_JOBS]:
         if is_stalled(runs := await store.attempts(job.id)):
-            detail = f"a job of {job.task} cannot go on: {quoted(runs[-1].text or '')}"
-            age = max(now - stalled_at[job.id], timedelta())
-            entries[job.task] = Entry("job store", "stalled", job.id, detail, NextStep("jobs show", (job.id,)), age)
-    return Findings(tuple(entries.values()), (_CUT_NOTE,) if is_cut else ())
+            notes.setdefault(job.task, {})[job.id] = runs[-1].text or ""
+    entries: list[Entry] = []
+    for task, of_task in notes.items():
+        job_id, note = next(iter(of_task.items()))
+        lead = f"a job of {task} cannot go on"
+        if len(of_task) > 1:
+            lead = f"{'at least ' if is_cut else ''}{len(of_task)} jobs of {task} cannot go on; the last one"
+        age = max(now - stalled_at[job_id], timedelta())
+        step = NextStep("jobs show", (job_id,))
+        entries.append(Entry("job store", "stalled", job_id, f"{lead}: {quoted(note)}", step, age))
+    return Findings(tuple(entries), (_CUT_NOTE,) if is_cut else ())
 
 
 async def _recorded_stalls(store: JobStore) -> tuple[dict[str, datetime], bool]:
