@@ -232,7 +232,7 @@ async def test_an_app_names_its_sources_and_is_not_started(run, mq, acemq_url, d
     await outbox.close()
 
     ended = await run("overview", "--app", "shop:app", "--timeout", "30s")
-    assert "broker (read), job store (read), outbox (read)" in ended.out
+    assert "broker (read in part), job store (read), outbox (read)" in ended.out
     steps = await steps_of(run, "--app", "shop:app", "--timeout", "30s")
     assert steps["unserved"] == "acemq run shop:app"
     assert steps["dead letters"] == "acemq dlq show --app shop:app -- -mail.dlq"
@@ -265,7 +265,7 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
     review = "acemq outbox retired --app shop:app"
     assert await steps_of(run, *options) == {"retired": review, "unserved": worker, "schedule unserved": worker}
     assert "acemq jobs work MODULE:NAME QUEUE" in (await run("overview")).out
-    assert "for an earlier record of its key" in (await run("explain", "s-2", *options)).out
+    assert "it waits behind the retired record s-1" in (await run("explain", "s-2", *options)).out
     outbox.location.engine.dispose()
 
 
@@ -297,7 +297,7 @@ async def test_a_text_that_is_no_id_is_wrong_usage(run, acemq_url, id):
     assert (ended.code, "give a whole id" in ended.err) == (2, True)
 
 
-async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_line_and_its_age(run, mq, acemq_url):
+async def test_the_partitions_of_one_queue_have_one_entry_that_leads_to_all_their_messages(run, mq, acemq_url):
     async def decline(account: str):
         return acemq.Ack.reject("declined\nby the bank")
 
@@ -315,5 +315,5 @@ async def test_the_partitions_of_one_queue_have_one_entry_with_its_error_in_one_
         subjects = [each["subject"] for each in items if each["what"] == "dead letters"]
         assert subjects == [f"ledger.{number}.dlq" for number in range(4)]  # Scripts read these.
         (entry,) = (line for line in shown.splitlines() if "dead letters" in line)
-        assert re.search(r"ledger.dlq has 4 messages in 4 partitions; the last: declined by the bank, \d+ s ago", entry)
+        assert "ledger.dlq has 4 messages in 4 partitions  acemq" in entry
         assert (await paste(run, entry[entry.index("acemq dlq show") :])).out.count("declined by the bank") == 4
