@@ -458,3 +458,23 @@ async def test_each_call_of_a_factory_gives_an_app_of_its_own(load):
             await h.mq.send("orders", order(id, 5))
             await h.run_until_idle()
             assert [each.payload.id for each in await h.mq.pull_many("invoices", order)] == [id]
+
+
+@pytest.mark.full
+async def test_the_service_of_the_checklist_outlasts_an_outage_and_a_crash(load, db, clients, monkeypatch):
+    service, order = load("production"), load("shop_types").Order("o-1", 500)
+    book = AsyncMock(side_effect=ConnectionError)
+    monkeypatch.setattr(clients.courier, "book", book)
+    await service.app.create_tables()
+    async with MessageHarness(service.app, crashes=True) as h:
+        await service.orders.send(order)
+        job = await service.charge.enqueue(order)
+        assert (await h.run(job)).state == "succeeded"
+        await h.run_until_idle()
+        assert await rows(db, db.Invoice.cents) == [500]
+
+        await h.mq.send("shipments", order)
+        await h.advance(timedelta(minutes=40))
+        assert await h.dead_letters("shipments", type(order)) == []
+        await h.advance(timedelta(minutes=22))
+        assert len(await h.dead_letters("shipments", type(order))) == 1

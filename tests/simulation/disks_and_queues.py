@@ -207,7 +207,7 @@ def work_goes_on(play):
     """No message is left waiting, and a partition keeps its order.
 
     troubleshooting.md: "acemq declares the queue again, and continues."
-    ordered.md: "The next message starts only after the previous one is acknowledged."
+    partitions.md: "The next message starts only after the previous one is acknowledged."
     """
     if waiting := play.waiting():
         yield f"{waiting} still wait"

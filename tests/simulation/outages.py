@@ -22,7 +22,7 @@ def ledger_of(place):
 class DrawnOutage:
     """A partition halts only for its deaths.
 
-    ordered.md: "when 15 processes have died while it was the first there"
+    partitions.md: "when 15 processes have died while it was the first there"
     """
 
     def __init__(self, world, random):

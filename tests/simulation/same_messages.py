@@ -30,7 +30,7 @@ from tests.simulation.memory.world import BROKERS
 from tests.simulation.rules.facts import is_dead_letter_queue
 from tests.simulation.ways import DisturbedPlay, failure_of_play
 
-_PAGE = Path(__file__).parents[2] / "docs" / "patterns" / "idempotency.md"
+_PAGE = Path(__file__).parents[2] / "docs" / "patterns" / "failures.md"
 ENDINGS = ("success", "decision", "last attempt")
 _OUTCOMES = {
     "success": [None],

@@ -16,4 +16,4 @@ def test_no_partition_halts_before_15_processes_have_died(seed):
 
 def test_the_check_quotes_the_manual():
     (quote,) = re.findall('"(.+)"', DrawnOutage.__doc__)
-    assert quote in text_of("ordered.md")
+    assert quote in text_of("partitions.md")

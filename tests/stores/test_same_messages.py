@@ -1,4 +1,4 @@
-"""The table of `docs/patterns/idempotency.md`, cell by cell, for plain and opaque bodies."""
+"""The table of `docs/patterns/failures.md`, cell by cell, for plain and opaque bodies."""
 
 import itertools
 from datetime import UTC, datetime, timedelta

@@ -8,7 +8,7 @@ from acemq import Ack, App, Message, Topology
 app = App(name="billing", database=engine)
 app.declare(Topology().queue("orders"))
 outbox = app.outbox()
-# [handlers]
+# [outcome]
 app.declare(Topology().queue("orders.failed").queue("outcomes"))
 
 
@@ -27,6 +27,7 @@ async def decide(order: Order, state: str, session: Transaction) -> bool:
     return True
 
 
+# [handlers]
 @app.consume("orders", Order)
 @app.once(failures_to="orders.failed")
 async def bill(order: Order, session: Transaction) -> Ack | None:

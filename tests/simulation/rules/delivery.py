@@ -95,7 +95,7 @@ def _record_may_be_missing(flow, history, run, until):
         has_lost_lease = delivery.end == "lease" and delivery.ended <= recorded
         if has_lost_lease or facts.may_have_lost_claim(flow, history, run, min(recorded, delivery.ended)):
             return True
-    # idempotency.md: "If the store cannot record a success"
+    # failures.md: "If the store cannot record a success"
     return bool(history.happened({*ENDS, "store_away"}, run.ended, recorded, run.process))
 
 

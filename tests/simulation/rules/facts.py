@@ -60,7 +60,7 @@ def verdict_of(scenario, history, run):
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
     if is_once(flow) and _has_lost_transaction(history, run):
-        # idempotency.md: "only a second lost connection counts as a failed attempt."
+        # failures.md: "only a second lost connection counts as a failed attempt."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
         verdict = "retry" if sum(_has_lost_transaction(history, each) for each in runs) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
@@ -96,7 +96,7 @@ def wait_after(flow, run):
     elif run.result in ("retry_later", "in_progress"):
         seconds = ASKED_SECONDS
     elif run.result == "release":
-        # ordered.md: "and 1 s after `Ack.release()`"
+        # partitions.md: "and 1 s after `Ack.release()`"
         return (1, 1) if keeps_places(flow) else (0, 0)
     else:
         seconds = flow.wait_after(run.attempt)
@@ -181,7 +181,7 @@ def _may_be_unmarked(scenario, history, label, until):
 
 
 def may_have_lost_claim(flow, history, run, until):
-    # idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    # failures.md: "If the claim is lost while the handler runs, the handler is cancelled"
     is_old_enough = until - run.began >= CLAIM_SECONDS - SLACK_SECONDS
     return flow.is_idempotent and is_old_enough and bool(history.happened({"store_away"}, run.began, until))
 

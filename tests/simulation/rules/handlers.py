@@ -116,9 +116,9 @@ def cancellations_have_a_cause(scenario, history):
     consuming.md: "`handler_timeout=` cancels a handler that runs too long."
     consuming.md: "cancels those that exceed the time limit"
     pipeline.md: "A stop drains all steps at once, so each running step has the whole time limit."
-    idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    failures.md: "If the claim is lost while the handler runs, the handler is cancelled"
     databases.md: "its handlers are cancelled, and their results are ignored"
-    idempotency.md: "and is renewed while the handler runs"
+    failures.md: "and is renewed while the handler runs"
     """
     for key, end in history.expired_claims:
         if not history.happened({"store_away"}, end - times.CLAIM_SECONDS, end):
@@ -156,7 +156,7 @@ def everything_ends(scenario, history):
     """When the events end, everything is finished within a bound. Then no task, thread, lease or claim is left.
 
     consuming.md: "returns all other messages to the queue"
-    idempotency.md: "Success confirms the claim, and every other outcome releases it."
+    failures.md: "Success confirms the claim, and every other outcome releases it."
     """
     for label, place in history.waiting:
         yield f"{label} still waits in {place}"

@@ -97,7 +97,7 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
             return f"with a copy in {copies[0].queue}, although its work is done"
         return None
     if verdict in DEAD_LETTER_QUEUES:
-        # idempotency.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
+        # failures.md: "If it succeeds, the original is acknowledged and does not become a dead letter."
         if any(each.is_committed and run.ended < each.ended < delivery.ended for each in history.runs_of(label)):
             return None
         target = delivery.queue.removesuffix(".head") + DEAD_LETTER_QUEUES[verdict]
@@ -130,8 +130,8 @@ def attempts_are_counted_and_on_time(scenario, history):
     retries.md: "The number of the attempt stays the same, except for a retry."
     pipeline.md: "The attempt starts at 1 in each step."
     dead-letters.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
-    ordered.md: "the count starts again at 1 in another process and after a `resume`"
-    idempotency.md: "the message returns with the same attempt."
+    partitions.md: "the count starts again at 1 in another process and after a `resume`"
+    failures.md: "the message returns with the same attempt."
     """
     for (label, _), runs in facts.groups(history.runs, lambda run: (run.label, run.stage)).items():
         flow, verdicts = scenario.flow_of(label), [facts.verdict_of(scenario, history, run) for run in runs]
@@ -167,7 +167,7 @@ def _wrong_sequel(scenario, history, before, verdict, run):
             if history.copies_of(label, each.began, each.ended, each.process)
         ]
         expected = expected | {before.attempt, 1} if any(is_kept) and len(is_kept) > 1 else {1}
-        # ordered.md: "Attempts are not stored"
+        # partitions.md: "Attempts are not stored"
         if is_kept == [True] and not keeps_places(flow) and not history.befell(label, {"send_back", "rewind"}, *span):
             expected = {before.attempt + (verdict == "retry")} if run.stage == before.stage else {1}
         is_waiting = False
@@ -274,15 +274,15 @@ def _is_deserved(scenario, history, letter, runs):
 def refusals_are_remembered(scenario, history):
     """With `once`, a dead-lettered or parked message does not run again until an operator sends it back.
 
-    idempotency.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
+    failures.md: "A copy of a message that was rejected, parked, skipped or given up does not reach a handler"
     """
     for run in history.runs:
         label = run.label
-        # idempotency.md: "Failed requests and expired messages are not remembered."
+        # failures.md: "Failed requests and expired messages are not remembered."
         if is_once(scenario.flow_of(label)) and not scenario.send_of(label).expires_in:
             copies = history.copies_of(label, until=run.began)
             letters = [each for each in copies if each.process and facts.is_dead_letter_queue(each.queue)]
-            # idempotency.md: "Nor does a repeat, unless the message has only run out of attempts."
+            # failures.md: "Nor does a repeat, unless the message has only run out of attempts."
             is_repeated = sum(each.label == label and each.at <= run.began for each in history.sent) > 1
             is_decided = any(each.how not in (None, "exhausted", "too_old", "delivery_limit") for each in letters)
             is_refused = is_decided if is_repeated else bool(letters)
@@ -314,7 +314,7 @@ def _never_ends(scenario, history, letter):
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
     if len(deliveries) <= MAX_DELIVERIES:
         return False
-    # ordered.md: "The first four deliveries of a message, unless a later one ends without a crash."
+    # partitions.md: "Up to four early redeliveries can count as crashes"
     crashes = sum(_counts_as_crash(history, each) for each in deliveries)
     if isinstance(scenario.flow_of(letter.label), Ordered) and crashes >= MAX_DELIVERIES - 4:
         return True
@@ -339,8 +339,8 @@ def _has_died_in(history, delivery, kinds):
 
 
 def _counts_as_crash(history, delivery):
-    # ordered.md: "A crash counts for each partition that the process serves"
-    # ordered.md: "A lost connection or lease, if another process gets the message next."
+    # partitions.md: "A crash counts for each partition that the process serves"
+    # partitions.md: "A lost connection or lease, if another process gets the message next."
     return delivery.is_lost or bool(history.happened(DEATHS, delivery.began, delivery.ended, delivery.process))
 
 

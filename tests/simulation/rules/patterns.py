@@ -15,9 +15,9 @@ def order_is_kept(scenario, history):
     """Messages of one key are applied in order and never two at once. None passes a halted one without an operator.
 
     ordered.md: "Messages with the same key succeed in the order in which the broker received them."
-    ordered.md: "a key always belongs to the same one"
+    partitions.md: "a key always belongs to the same one"
     ordered.md: "Two handlers of one partition do not run at the same time"
-    ordered.md: "The next message starts only after the previous one is acknowledged."
+    partitions.md: "The next message starts only after the previous one is acknowledged."
     outbox.md: "Messages with the same key keep the order of their commits to each destination."
     """
     ordered = {sent.label: sent for sent in history.confirmed() if sent.partition is not None}
@@ -39,7 +39,7 @@ def order_is_kept(scenario, history):
     runs = [run for run in history.runs if run.label in partitions]
     for first, second in facts.pairs(runs, lambda run: turn_of(run.label)):
         delivery = history.delivery_of(first)
-        # ordered.md: "Handlers can overlap after a lost connection."
+        # partitions.md: "Handlers can overlap after a lost connection."
         if second.began < first.ended and not (
             facts.was_cut_short(history, delivery) and delivery.ended < second.began
         ):
