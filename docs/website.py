@@ -142,8 +142,15 @@ def _write_pages(folder: Path) -> None:
 
 def _finished(markdown: str, page: str) -> str:
     markdown = FIRST_NAME.sub(r"[`\1`][\2.\1] | `\2`", markdown)
+    markdown = SOURCE.sub(_link_to_api, markdown)
     markdown = MARK.sub(_table, with_links_of_the_site(markdown, page))
     return TABLE_ROW.sub(_with_plain_bars, markdown)
+
+
+def _link_to_api(link: re.Match[str]) -> str:
+    """In the repository, a public name links to its file. The site has a page for it."""
+    name = next((each for each in NAMES if link[1] in (each, each.rpartition(".")[2])), None)
+    return f"[`{link[1]}`][{import_path(name)}]" if name else link[0]
 
 
 def _with_plain_bars(row: re.Match[str]) -> str:

@@ -14,6 +14,7 @@ from starlette.staticfiles import StaticFiles
 from acemq.engine.consuming.settling.outcomes import OUTCOMES
 from docs import website
 from docs.api import SUBJECTS, import_path
+from docs.repository_links import added_pages, linked_snippets
 from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
@@ -104,6 +105,15 @@ def test_the_site_has_the_colours_of_the_deck():
     light, dark = dict(colours[: len(colours) // 2]), dict(colours[len(colours) // 2 :])
     assert "--accent" in light
     assert [name for name in light if f"{name}: light-dark({light[name]}, {dark[name]});" not in deck] == []
+
+
+def test_a_link_to_the_file_of_a_public_name_leads_to_its_page():
+    link = "[`Cron`](../../acemq/jobs/cron/occurrences.py)"
+    assert website._finished(link, "jobs/schedules.md") == "[`Cron`][acemq.jobs.Cron]"
+
+
+def test_each_linked_snippet_has_a_page_of_its_own():
+    assert len(dict(added_pages())) == len(linked_snippets())
 
 
 def test_the_site_shows_union_types_without_a_backslash():

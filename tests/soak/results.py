@@ -178,7 +178,7 @@ def _rows(results):
     kinds = sorted({kind for run in results for kind in run.kills})
     return [
         ("minutes", total(lambda run: run.seconds / 60)),
-        ("faults", total(lambda run: sum(run.kills.values()))),
+        ("injected failures", total(lambda run: sum(run.kills.values()))),
         *((f"· {kind}", total(lambda run, kind=kind: run.kills.get(kind, 0))) for kind in kinds),
         ("messages offered a second", total(lambda run: run.rate, max)),
         ("senders paused, s", total(lambda run: run.paused_seconds)),

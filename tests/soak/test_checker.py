@@ -252,7 +252,7 @@ def test_the_table_adds_up_the_stored_runs_and_hides_no_violation(tmp_path):
     msgspec.structs.replace(RESULT, broker="RabbitMQ 4.2, 3 nodes", violations={"lost": 4}).store(tmp_path)
     assert {
         "|  | RabbitMQ 4.2, 3 nodes | Redis 7.0 | all |",
-        "| faults | 100 | 200 | 300 |",
+        "| injected failures | 100 | 200 | 300 |",
         "| messages accepted | 3,000 | 6,000 | 9,000 |",
         "| lost | 4 | 0 | 4 |",
         "| memory of the surviving worker, MB | 100 → 101 | 90 → 95 | 90 → 95 |",

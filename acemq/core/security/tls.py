@@ -43,6 +43,7 @@ class Tls:
     server_name: str | None = None
     """Name that the server's certificate must have. Default: the name of the host."""
     minimum: Literal["1.2", "1.3"] = "1.2"
+    """Oldest version of TLS to accept, `"1.2"` or `"1.3"`. Default: `"1.2"`."""
     _is_verified: bool = field(default=True, init=False)
 
     def __post_init__(self) -> None:
