@@ -74,6 +74,12 @@ def test_a_publisher_names_the_blocking_connection():
         Publisher.publish(None, "amy")
 
 
+def test_a_run_of_the_app_without_await_names_asyncio_run():
+    app = App("memory://")
+    with pytest.raises(ConfigurationError, match=r"run\(\) was not awaited.*asyncio\.run\(app\.run\(\)\)"):
+        app.run()
+
+
 class Bank:
     def __init__(self, path):
         self.plain_engine = sa.create_engine(f"sqlite:///{path}")
