@@ -1,6 +1,5 @@
 """The code of the README does what its text says."""
 
-import asyncio
 import re
 import shutil
 import subprocess
@@ -12,7 +11,7 @@ import pytest
 from acemq.testing import MessageHarness
 from benches.results import about, two_digits
 from docs.release import REPOSITORY, ROOT, with_absolute_links
-from tests.docs.markdown import FENCE, LINK, README, blocks
+from tests.docs.markdown import FENCE, LINK, README, SNIPPETS, blocks
 from tests.docs.reader import Reader
 from tests.docs.readme_bank import booked, create_tables, run_the_bank
 from tests.soak.results import STORED
@@ -26,17 +25,16 @@ def test_the_first_program_runs_as_it_is_pasted(tmp_path):
 
 
 @pytest.mark.full
-async def test_the_first_job_runs_in_the_worker_that_is_printed(snippet, tmp_path):
-    tasks = snippet("readme/tasks.py")
-    shutil.copy(tasks.__file__, tmp_path)
+def test_the_first_job_prints_its_result_with_the_commands_that_are_printed(tmp_path):
+    shutil.copy(SNIPPETS / "readme/tasks.py", tmp_path)
     (command,) = re.findall(r"`(acemq jobs work [^`]+)`", README.read_text())
-    worker = await asyncio.create_subprocess_exec(sys.executable, "-m", *command.split(), cwd=tmp_path)
-    try:
-        async with tasks.jobs:
-            assert await tasks.ask() == 3
-    finally:
-        worker.terminate()
-        await worker.wait()
+    ((program, printed),) = re.findall(r"`python (\S+)` then prints `(\w+)`", README.read_text())
+    with subprocess.Popen([sys.executable, "-m", *command.split()], cwd=tmp_path) as worker:
+        try:
+            ended = subprocess.run([sys.executable, program], cwd=tmp_path, capture_output=True, text=True, check=False)
+        finally:
+            worker.terminate()
+    assert (ended.returncode, ended.stdout, ended.stderr) == (0, f"{printed}\n", "")
 
 
 @pytest.mark.full

@@ -165,7 +165,7 @@ class _Play(DisturbedPlay):
 def handler_attempts(play):
     """A message reaches its next attempt only by a failure of its own.
 
-    retries.md: "A full disk of the database uses no attempt of a handler in an `App` with `database=`"
+    retries.md: "While the database's disk is full, messages are retried every 5 s without using up attempts."
     """
     for label, attempt in play.unearned_attempts:
         yield f"{label} has reached attempt {attempt} without a failure of its own"
@@ -174,7 +174,7 @@ def handler_attempts(play):
 def healthy_messages(play):
     """A healthy message is booked once, and is never dead-lettered.
 
-    retries.md: "A message whose database has no room returns every 5 s, and uses no attempt."
+    retries.md: "messages are retried every 5 s without using up attempts"
     """
     for label in sorted(play.copies_in(is_dead_letter_queue).intersection(play.healthy())):
         yield f"{label} is a dead letter"
@@ -185,7 +185,7 @@ def healthy_messages(play):
 def outbox_records(play):
     """Each row has its receipt, whose record has used no attempt.
 
-    retries.md: "uses no attempt of a handler in an `App` with `database=`, or of an outbox record."
+    retries.md: "an outbox record uses no attempt either"
     outbox.md: "A message is published at least once if its transaction was committed"
     """
     if charged := play.world.database.charged():

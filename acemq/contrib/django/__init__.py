@@ -57,7 +57,7 @@ __all__ = [
 ]
 
 _MAY_BE_REFUSED = {
-    "TaskBackend": "backend",  # needs Django 6
+    "TaskBackend": "backend",  # needs Django 6.1
     "deck_urls": "deck",  # needs the extra `deck`
 }
 """The module of each name whose import can raise. As lazy names, they would fail tools that read each name."""

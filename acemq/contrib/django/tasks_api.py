@@ -12,7 +12,7 @@ if TYPE_CHECKING or find_spec("django.tasks"):
     from django.tasks.signals import task_enqueued, task_finished, task_started
     from django.utils.json import normalize_json
 else:
-    raise ConfigurationError("this Django has no task API; upgrade to Django 6")
+    raise ConfigurationError("this Django has no task API; upgrade to Django 6.1")
 
 __all__ = [
     "BaseTaskBackend",

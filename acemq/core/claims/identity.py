@@ -1,6 +1,6 @@
 """The rule by which `once` tells whether two messages with one key are the same.
 
-The manual has the same table, in `docs/patterns/idempotency.md`.
+The manual has the same table, in `docs/patterns/failures.md`.
 """
 
 from collections.abc import Iterator

@@ -1,3 +1,5 @@
+import asyncio
+
 from acemq.jobs import Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
@@ -8,9 +10,14 @@ def add(a: int, b: int) -> int:
     return a + b
 
 
-async def ask() -> int:
-    handle = await add.options(delay=2).enqueue(1, 2)  # or enqueue_sync(1, 2)
-    return await handle.result()
-
-
 jobs.schedule("nightly", "0 3 * * *", add.call(1, 2))
+
+
+async def main() -> None:
+    async with jobs:
+        handle = await add.options(delay=2).enqueue(1, 2)
+        print(await handle.result())
+
+
+if __name__ == "__main__":
+    asyncio.run(main())
