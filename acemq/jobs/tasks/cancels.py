@@ -6,6 +6,7 @@ from acemq.core.retry import RetryPolicy
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.limits import NOTE_LIMIT, PRIORITIES, cut
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.values import (
@@ -23,7 +24,8 @@ from acemq.jobs.values import (
 
 CANCEL_RETRY = RetryPolicy.exponential(1_000, first=1, ceiling=60)
 """Only the store can fail such a job, and the children would run on without it."""
-CHILDREN_FIRST = "requeue its cancelled children first, and then this job"
+CANCELLED_CHILDREN = "the cancel of this job has also cancelled"
+WITH_CHILDREN = "requeue it with its children (--children, or children=True)"
 
 
 async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> CancelResult:
@@ -37,6 +39,12 @@ async def cancel_now(store: JobStore, job_id: str, actor: Actor, note: str) -> C
 async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
     job = await store.get(job_id)
     return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
+
+
+async def was_cancelled(store: JobStore, job_id: str) -> bool:
+    """Whether the job was ever cancelled. After a requeue, only the audit has that."""
+    acts = await store.audit(None, PAGE_LIMIT, job_id)
+    return any(act.action == "cancel" for act in acts.rows)
 
 
 def job_for_children(parent: JobRecord | JobStatus, actor: Actor, note: str, *, id: str, queue: str) -> NewJob:
@@ -77,4 +85,12 @@ def note_for_children(parent_id: str, note: str) -> str:
 
 
 def is_cancelled_with(parent_id: str, job: JobRecord | JobStatus) -> bool:
-    return job.reason is DeadReason.CANCELLED and (job.cancel_note or "").startswith(note_for_children(parent_id, ""))
+    return job.reason is DeadReason.CANCELLED and _has_note_of(parent_id, job)
+
+
+def is_stopping_with(parent_id: str, job: JobStatus) -> bool:
+    return not job.has_ended and _has_note_of(parent_id, job)
+
+
+def _has_note_of(parent_id: str, job: JobRecord | JobStatus) -> bool:
+    return (job.cancel_note or "").startswith(note_for_children(parent_id, ""))
