@@ -15,9 +15,9 @@ from acemq.jobs import Jobs, Place
 from tests.deck.browsing import browser as browser
 from tests.deck.browsing import chromium as chromium
 from tests.deck.browsing import new_page
+from tests.deck.documents import document_of
 from tests.deck.serving import FIND_PROBLEMS, serving
 from tests.deck.shop import OWN_PAGE, Visitor
-from tests.deck.test_children import document_of
 from tests.deck.twins import bodies_left, fail, until_dead
 from tests.ops.explain.conftest import engine as engine
 from tests.ops.explain.corrected import Bank

@@ -7,6 +7,7 @@ from acemq.deck import Deck
 from acemq.jobs import JobContext, JobFilter, Jobs, Place
 from acemq.jobs.stores.signals import WAKE_TASK
 from acemq.testing import JobsHarness
+from tests.deck.documents import document_of
 from tests.deck.shop import Visitor, by_header
 from tests.jobs.databases import new_database
 from tests.jobs.workflows.kills import open_world
@@ -50,18 +51,6 @@ async def test_a_workflow_shows_how_many_children_are_done_and_is_cancelled_with
         await jobs.dead.requeue(handle.id, by="amy")
         await h.advance(1)
         assert "Next step: requeue it with its children" in (await amy.open(f"jobs/{handle.id}")).text
-
-
-def document_of(jobs, pages, due):
-    """The first pages are due at once, and the others after an hour."""
-    page = jobs.task("page", queue="pages")(lambda number: None)
-
-    @jobs.task("document")
-    async def document(job: JobContext):
-        calls = [page.options(delay=3600 * (number >= due)).call(number) for number in range(pages)]
-        await job.wait_for_jobs("pages", await job.step("start", jobs.enqueue_many, calls))
-
-    return document
 
 
 @pytest.mark.parametrize("kind", full_after(1, ["memory", "postgresql", "redis"]))

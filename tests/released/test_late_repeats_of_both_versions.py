@@ -10,7 +10,7 @@ import pytest
 
 import acemq
 from tests.released import THIS_VERSION
-from tests.released.test_purges_of_both_versions import worker
+from tests.released.purging_worker import worker
 from tests.stores.places import place_at, url_for
 from tests.support.old_messages import age_claims
 from tests.support.waiting import until_async

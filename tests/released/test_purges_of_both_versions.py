@@ -1,35 +1,19 @@
 """The last release and this version serve one queue through a deploy and a rollback, while both purge its claims."""
 
-import asyncio
 import itertools
-import sys
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
-from subprocess import PIPE
 
 import pytest
 
 import acemq
 from tests.released import THIS_VERSION
+from tests.released.purging_worker import worker
 from tests.stores.places import place_at, url_for
 from tests.support.waiting import until_async
 
-PROGRAM = Path(__file__).with_name("purging.py").read_text()
 AGE = timedelta(days=3)
 PHASES = [["old"], ["old", "new"], ["new"], ["old", "new"], ["old"]]
-
-
-@asynccontextmanager
-async def worker(folder, broker, url, name):
-    command = [sys.executable, "-c", PROGRAM, broker, url, name]
-    process = await asyncio.create_subprocess_exec(*command, cwd=folder, stdin=PIPE, stdout=PIPE)
-    try:
-        assert await process.stdout.readline() == b"ready\n"
-        yield
-    finally:
-        await process.communicate(b"")
-    assert process.returncode == 0
 
 
 @pytest.mark.full

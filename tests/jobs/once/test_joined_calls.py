@@ -3,51 +3,22 @@
 import asyncio
 from contextlib import suppress
 from contextvars import Context
-from inspect import iscoroutinefunction
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from acemq import Ack, App, Depends, FatalError, Saga
-from acemq.engine.consuming import adapt_handler
+from acemq import Ack, Depends, FatalError, Saga
 from acemq.jobs import BlockingJobs, CancelResult, Dedupe, Until, current_job
 from acemq.patterns.once.other_sessions import _warn_once
-from acemq.testing import JobsHarness, message
+from acemq.testing import JobsHarness
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
+from tests.jobs.once.deliveries import deliver, handle
 from tests.jobs.once.roles import as_step_or_task, task_of
 from tests.support.waiting import LIMIT, until_async
 
 KEY = Dedupe("booking-7", Until.DONE)
-
-
-async def handle(shop, kind, work, answer=None):
-    """Deliver a message to a handler that calls `work` with `BlockingJobs`. An `async` one does so in a thread."""
-    plain = BlockingJobs(shop.jobs)
-
-    async def move(label: str, session: AsyncSession = shop.session):
-        await asyncio.to_thread(work, plain)
-        return answer
-
-    def move_plain(label: str, session: Session = shop.plain_session):
-        work(plain)
-        return answer
-
-    await deliver(shop, move if kind == "async" else move_plain)
-
-
-async def deliver(shop, function):
-    """Without a consumer, a plain handler has an event loop of its own, which cannot use the asynchronous engine."""
-    app = shop.app if iscoroutinefunction(function) else App(database=shop.plain_engine)
-    handler = adapt_handler(app.once()(function), str)
-    async with asyncio.timeout(LIMIT.total_seconds()):
-        answer = await (
-            handler(message("a")) if iscoroutinefunction(function) else asyncio.to_thread(handler, message("a"))
-        )
-    # A harness applies the commit of a thread in the loop, and to_thread does not yield if its call has ended already.
-    await asyncio.sleep(0)
-    return answer
 
 
 async def state_of(shop, job):

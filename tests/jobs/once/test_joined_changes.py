@@ -17,8 +17,8 @@ from acemq.jobs import BlockingJobs, CancelResult, JobFilter, Jobs, Place
 from acemq.patterns.once.other_sessions import _warn_once
 from acemq.testing import JobsHarness
 from tests.jobs.once.conftest import entry, of_each_kind, on_each_database
+from tests.jobs.once.deliveries import deliver, handle
 from tests.jobs.once.roles import as_step_or_task, task_of
-from tests.jobs.once.test_joined_calls import deliver, handle
 from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until_async
 

@@ -19,24 +19,11 @@ from acemq.jobs import BlockingJobs, CancelResult, Dedupe, JobContext, JobFilter
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.testing import JobsHarness
 from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.workflows.families import family
 from tests.jobs.workflows.kills import open_world
 from tests.support.tiers import full_after
 
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
-
-
-def family(jobs, do):
-    """A job of depth 0 does its work after a day. Any other has two children."""
-    leaf = jobs.task("leaf")(do).options(delay=DAY)
-
-    @jobs.task("parent", retry_after_crash=True)
-    async def parent(job: JobContext, name: str, depth: int, waits: bool = True):
-        calls = [parent.call(name + each, depth - 1, waits) if depth > 1 else leaf.call(name + each) for each in "12"]
-        children = await job.step("start", jobs.enqueue_many, calls)
-        if waits:
-            await job.wait_for_jobs("all", children)
-
-    return parent
 
 
 @pytest.mark.parametrize("kind", full_after(1, ["memory", *DATABASES, "redis"]))

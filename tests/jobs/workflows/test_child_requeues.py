@@ -1,13 +1,17 @@
 """A requeue with `children=True` brings back all that a cancel has ended, or nothing."""
 
+from datetime import timedelta
+
 import pytest
 
 from acemq import ConfigurationError
 from acemq.jobs import Acted, Actor, JobFilter, Place
 from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.workflows.families import family
 from tests.jobs.workflows.kills import open_world
-from tests.jobs.workflows.test_child_cancels import HOUR, family
 from tests.support.tiers import full_after
+
+HOUR = timedelta(hours=1)
 
 
 async def leaves(jobs, place):

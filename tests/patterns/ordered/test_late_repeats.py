@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from acemq import FatalError, PartitionFailure
 from acemq.testing import MessageHarness
 from tests.patterns.held_bank import HeldBank
-from tests.patterns.ordered.test_old_backlog import ledger_with
+from tests.patterns.ordered.ledgers import ledger_with
 from tests.support.old_messages import age_claims, purge_old_claim, send_old
 
 

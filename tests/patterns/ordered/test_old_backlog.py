@@ -22,6 +22,7 @@ from acemq.errors import ReplayError
 from acemq.patterns.ordered import force
 from acemq.testing import MessageHarness
 from tests.patterns.held_bank import HeldBank
+from tests.patterns.ordered.ledgers import ledger_with
 from tests.support.old_messages import REASON, of_six_weeks, purge_old_claim, send_old
 from tests.support.waiting import until, until_async
 
@@ -31,31 +32,6 @@ async def engine(tmp_path):
     engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'bank.db'}?timeout=30", poolclass=NullPool)
     await purge_old_claim(engine, "ledger")
     return engine
-
-
-async def ledger_with(engine, form="once", mode=None, **options):
-    app, booked = App("memory://", database=engine, **options), []
-    ledger = app.ordered("ledger", str).partitions(1).keyed_by(lambda entry: entry[0])
-    if mode is not None:
-        ledger.on_failure(mode)
-
-    async def pay(entry: str) -> None:
-        booked.append(entry)
-
-    async def book(entry: str, unit: UnitOfWork) -> None:
-        booked.append(entry)
-
-    async def book_all(entries: list[str], unit: UnitOfWork) -> None:
-        booked.append(entries)
-
-    if form == "idempotency":
-        ledger.consume(idempotency=app.inbox())(pay)
-    elif form == "batches":
-        ledger.consume_batches(most=3)(app.once()(book_all))
-    else:
-        ledger.consume(**({"concurrency": 4} if form == "concurrency" else {}))(app.once()(book))
-    await app.create_tables()
-    return app, ledger, booked
 
 
 @pytest.mark.parametrize("form", ["once", "concurrency", "batches", "idempotency"])
