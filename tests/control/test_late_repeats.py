@@ -46,9 +46,11 @@ async def bank(acemq_url, tmp_path, monkeypatch):
 
 
 async def test_the_commands_say_why_it_waits_and_force_it(bank, run):
-    for command in (("overview", "--wide"), ("explain", "m-a1", "--app", "late_app:app")):
-        ended = await run(*command)
-        assert WHY in (shown := " ".join(ended.out.split()))
+    # The overview reads no message, so its next step gives the reason.
+    assert "acemq dlq show ledger.0.parked" in (await run("overview", "--wide")).out
+    assert LATE_REASON in " ".join((await run("dlq", "show", "ledger.0.parked")).out.split())
+    explained = await run("explain", "m-a1", "--app", "late_app:app")
+    assert WHY in (shown := " ".join(explained.out.split()))
     assert re.search(r"this id was handled at \d{4}-\d\d-\d\d \d\d:\d\d UTC", shown)
     assert "If its work is done, purge it" in " ".join(
         (await run("dlq", "show", "ledger.0.parked", "m-a1")).out.split()
@@ -62,7 +64,8 @@ async def test_the_commands_say_why_it_waits_and_force_it(bank, run):
 async def test_the_deck_says_why_it_waits_and_forces_it(bank):
     amy = Visitor(Deck(bank.app, authorize=by_header))
     preview = await amy.open("acts/replay-messages", source="ledger.0.parked", all="1")
-    pages = [await amy.open(""), await amy.open("explain/m-a1"), await amy.open("dead", source="ledger.0.parked")]
-    assert [LATE_REASON in each.text for each in (*pages, preview)] == [True] * 4
+    assert "See the causes" in (await amy.open("")).text
+    pages = [await amy.open("explain/m-a1"), await amy.open("dead", source="ledger.0.parked")]
+    assert [LATE_REASON in each.text for each in (*pages, preview)] == [True] * 3
     await confirm(amy, preview, "replay 1", force="on")
     await until_async(lambda: bank.has_booked("a1 a1"))

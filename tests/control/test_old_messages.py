@@ -78,7 +78,8 @@ async def test_the_commands_skip_it_and_replay_it_by_force(bank, run):
     assert "ledger.0.parked" in skipped.out
     await until(lambda: has_stopped(bank, "m-a2"))
     await run("ordered", "skip", "ledger", "--message", "m-a2", "--yes")
-    assert f"replayed only by force, as it is {REASON}" in words_of(await run("overview", "--wide"))
+    assert "acemq dlq show ledger.0.parked" in words_of(await run("overview", "--wide"))
+    assert REASON in words_of(await run("dlq", "show", "ledger.0.parked"))
     assert f"replayed only by force, as it is {REASON}" in words_of(await run("explain", "m-a1", *APP))
     assert (await run("replay", "ledger.0.parked", "--yes")).code == 5
     assert (await run("replay", "ledger.0.parked", "--yes", "--force")).code == 0
