@@ -1,5 +1,6 @@
 """Dead letters in queues that are longer than a view reads."""
 
+import asyncio
 from datetime import timedelta
 
 import pytest
@@ -55,6 +56,17 @@ async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reache
     assert "Replay 15 messages" in (await amy.press(fault, "Replay 15")).text
     assert "220 in orders.dlq" in (await amy.press(fault, "m-219")).text
     assert "among the first 220 of" in (await amy.open("dead/orders.dlq/x")).text
+
+
+async def test_a_message_that_an_empty_queue_lacks_has_a_next_step(amy):
+    assert "No message 'x' is in orders.parked; acemq explain looks" in (await amy.open("dead/orders.parked/x")).text
+
+
+async def test_the_page_of_a_queue_names_the_broker_that_does_not_answer(app, amy, monkeypatch):
+    monkeypatch.setattr(dead, "SOURCE_LIMIT", timedelta())
+    monkeypatch.setattr(type(app.mq), "exists", lambda *_: asyncio.Event().wait())
+    page = await amy.open("dead", source="orders.dlq", where="id=m-1")
+    assert (page.status, "The broker has not answered in time, so orders.dlq was not read" in page.text) == (503, True)
 
 
 async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monkeypatch):

@@ -205,10 +205,14 @@ async def _why_not_correctable(visit: Visit, source: str, message: dead_letters.
 
 async def check_answer(visit: Visit, source: str) -> None:
     """Raise if the broker is silent, so that it does not get the time of a long queue."""
-    async with asyncio.timeout(SOURCE_LIMIT.total_seconds()) as limit:
-        extra = extra_seconds_of(mq := await visit.mq())
-        limit.reschedule((limit.when() or 0) + extra)
-        await mq.exists(source)
+    try:
+        async with asyncio.timeout(SOURCE_LIMIT.total_seconds()) as limit:
+            extra = extra_seconds_of(mq := await visit.mq())
+            limit.reschedule((limit.when() or 0) + extra)
+            await mq.exists(source)
+    except TimeoutError:
+        advice = "Check that it runs and can be reached, for example with acemq doctor."
+        raise HTTPException(503, f"The broker has not answered in time, so {source} was not read. {advice}") from None
 
 
 def _check_fetch(visit: Visit, source: str) -> None:

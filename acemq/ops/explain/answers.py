@@ -119,5 +119,5 @@ def _jobs(results: Sequence[SourceResult], receivers: Receivers) -> list[TreeBra
 
 
 def silence_note(service: str | None, source: SourceStatus) -> str:
-    lead = "The" if service is None else f"Service {service} was not searched. Its"
-    return f"{lead} {source.name} has not answered: {source.detail}"
+    owner = "" if service is None else f" of service {service}"
+    return f"The {source.name}{owner} has not answered: {source.detail}"

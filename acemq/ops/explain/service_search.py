@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES
 from acemq.jobs.values import Actor
 from acemq.ops.base.sources import Coverage, SourceName, Sources, SourceStatus, read_each, read_outboxes
-from acemq.ops.explain.broker import records_of_halts, results_of_dead_letters, results_of_processes
+from acemq.ops.explain.broker import HALTS_PLACE, records_of_halts, results_of_dead_letters, results_of_processes
 from acemq.ops.explain.claims import FoundClaims, read_claims
 from acemq.ops.explain.corrections import FoundCorrections, read_corrections
 from acemq.ops.explain.held import results_of_held_keys
@@ -136,9 +136,12 @@ def _of_service(result: SourceResult, service: str) -> SourceResult:
     def named(notes: tuple[str, ...]) -> tuple[str, ...]:
         return tuple(each if tells_of_silence(each) else f"Service {service}: {each}" for each in notes)
 
+    def is_shared(place: str) -> bool:
+        return place.endswith(DEAD_LETTER_SUFFIXES) or place.startswith(HALTS_PLACE)
+
     return replace(
         result,
-        looked=tuple(each if each.endswith(DEAD_LETTER_SUFFIXES) else f"{each} ({service})" for each in result.looked),
+        looked=tuple(each if is_shared(each) else f"{each} ({service})" for each in result.looked),
         unsearched=named(result.unsearched),
         missing=named(result.missing),
         rows=tuple(replace(each, service=service) for each in result.rows),

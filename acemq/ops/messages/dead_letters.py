@@ -203,7 +203,9 @@ async def find(mq: Connection, source: str, name: str, *, known: int = 0, comple
     rest = f"; {extent.unread:,} were not read: {HIDDEN}" if extent.hidden else ""
     if fingerprint is not None:
         raise ConfigurationError(f"message {id_in(name)!r} has left {source}, or has failed again since{rest}")
-    raise ConfigurationError(f"no message {name!r} is among the first {extent.read:,} of {source}{rest}")
+    where = f"among the first {extent.read:,} of" if extent.read or extent.unread else "in"
+    advice = "acemq explain looks for it elsewhere, also at a halted partition"
+    raise ConfigurationError(f"no message {name!r} is {where} {source}{rest}; {advice}")
 
 
 def _choices(found: Mapping[str, DeadLetter]) -> str:

@@ -83,7 +83,7 @@ async def test_a_service_that_keeps_its_records_for_less_time_is_named(both):
     assert found.unsearched[0].startswith("The outbox of billing deletes")
 
 
-async def test_a_service_whose_database_does_not_answer_is_named_as_not_searched(both, url, engine, tmp_path):
+async def test_a_service_whose_database_does_not_answer_is_named(both, url, engine, tmp_path):
     await both.order({"order-1": "paid"})
     away = engine_for(f"sqlite+aiosqlite:///{tmp_path}/no/such/folder.db")
     shop, billing = both.sources()
@@ -92,7 +92,8 @@ async def test_a_service_whose_database_does_not_answer_is_named_as_not_searched
     await away.dispose()
     assert outline(found.parts) == ["orders: handled", "  payments: published"]
     assert (found.heading.level, found.is_done) == ("unknown", False)
-    assert found.unsearched[0].startswith("Service billing was not searched. Its outbox has not answered")
+    assert found.unsearched[0].startswith("The outbox of service billing has not answered")
+    assert {each.endswith(("(shop)", "(billing)")) for each in found.places() if "halted" in each} == {False}
 
 
 async def test_an_event_is_not_called_handled_while_another_service_may_get_it(service, url):
