@@ -39,7 +39,7 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
         text = "No open part was found"
     elif level == "done" and len(reached) > 1:
         text = "Handled"
-    elif level == "unknown" and has_done:
+    elif level == "unknown" and has_done and all(each.state != "other body" for each in worst):
         start = "No end" if doubt else "Done, except that no end"
         text, link = f"{start} is recorded for {_unknown_among(parts)}", "and"
     elif latest.state == "delayed" and has_done and not doubt and all(each.level != "unknown" for each in reached):

@@ -6,6 +6,8 @@ from msgspec.structs import replace
 from acemq.jobs import Actor
 from acemq.ops.corrections import correct_dead_letter
 from acemq.ops.explain import explain
+from acemq.ops.explain.headings import heading_of
+from acemq.ops.explain.parts import PartOutcome, TreePart
 from acemq.ops.processes.control import resume_partition
 from tests.deck.conftest import one_process as one_process
 from tests.ops.explain.corrected import Bank
@@ -97,3 +99,12 @@ async def test_the_correction_of_another_message_does_not_explain_a_clash_of_ids
         await bank.app.mq.purge("payments.dlq")
         await bank.app.mq.send("payments", NEW, message_id="p-2")
         await bank.until("p-2", "payments: other body")
+
+
+def test_a_claim_with_another_body_is_a_recorded_end():
+    outcomes = {
+        "invoices": PartOutcome("handled", "done", "Handled in invoices"),
+        "ledger": PartOutcome("other body", "unknown", "Claimed with another body in ledger"),
+    }
+    parts = [TreePart(kind="message", name=name, id=name, outcome=each) for name, each in outcomes.items()]
+    assert heading_of(parts, ()).text == "Claimed with another body in ledger"
