@@ -63,15 +63,19 @@ def step_of(entry: Entry) -> StepLink:
 
 def _command_with_app(step: NextStep) -> StepLink:
     """No page helps with a silent source, or with any but the first of several outboxes or job stores."""
+    return StepLink(command_of(step), None)
+
+
+def command_of(step: NextStep) -> str:
     options = {**step.options, "--app": step.options.get("--app", "MODULE:NAME")}
     words = [word for option in options.items() for word in option if word is not None]
-    return StepLink(f"acemq {step.command} {shlex.join(words)}", None)
+    return f"acemq {step.command} {shlex.join([*step.arguments, *words])}"
 
 
 def link_of(step: NextStep) -> StepLink | None:
     """Return the link for a next step of `explain`."""
     match step.command:
-        case "jobs show":
+        case "jobs show" | "jobs requeue":
             return StepLink("See the job", address("jobs", *step.arguments))
         case "explain":
             return StepLink("See the tree of the new id", address("explain", *step.arguments))

@@ -74,12 +74,16 @@ class SharedReadings:
         self._changed = 0.0
         self._locks: dict[tuple[asyncio.AbstractEventLoop, str], asyncio.Lock] = {}
 
-    def recent(self, seconds: float = COUNTS_KEPT_SECONDS) -> Snapshot | None:
-        return self._last if self._last is not None and self._last.age < seconds else None
+    def recent(self, seconds: float) -> Snapshot | None:
+        last = self._last
+        return last if last is not None and last.age < seconds and last.taken > self._changed else None
+
+    def marked_entries(self) -> Sequence[Entry]:
+        """Return the entries behind the marks of the navigation. They outlast an act, as no mark means all is well."""
+        return self._last.overview.entries if self._last is not None and self._last.age < COUNTS_KEPT_SECONDS else ()
 
     def forget(self) -> None:
-        """Drop the readings after an act. A reading that has begun before the act is not kept either."""
-        self._last = None
+        """Outdate the readings after an act. A reading that has begun before the act is not kept."""
         self._schedules.clear()
         self._changed = time.monotonic()
 

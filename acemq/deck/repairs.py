@@ -75,7 +75,9 @@ class Repairs:
 
 def page_of(part: TreePart, explained: str) -> str | None:
     """Return the page of a job or a failed message. Any other message has its own tree."""
+    if part.kind == "job":
+        return address("jobs", part.id)
     step = None if part.outcome is None or part.outcome.state == "in outbox" else part.outcome.next_step
-    if step and step.command in ("jobs show", "dlq show", "outbox retired") and (page := link_of(step)):
+    if step and step.command in ("dlq show", "outbox retired") and (page := link_of(step)):
         return page.to
     return None if part.id == explained or part.kind in ("step", "subscriber") else address("explain", part.id)

@@ -11,6 +11,7 @@ from starlette.responses import HTMLResponse, Response
 
 from acemq.deck import formats
 from acemq.deck.addresses import address, packed, path_of, root_of
+from acemq.deck.next_steps import command_of
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.tasks.deaths import error_line
 from acemq.ops import facts
@@ -48,13 +49,13 @@ cast("dict[str, object]", _templates.filters).update(
     arguments_text=arguments_text,
     as_json=formats.as_json,
     busiest_key=busiest_key,
+    command=command_of,
     counted=counted,
     cut=formats.cut,
     cut_error=formats.cut_error,
     error_line=error_line,
     format_body=facts.format_body,
     handler_time=handler_time,
-    has_stalled=facts.has_stalled,
     is_step_retrying=is_step_retrying,
     job_facts=facts.job_facts,
     cause_of_hold=facts.cause_of_hold,

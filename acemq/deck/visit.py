@@ -147,9 +147,8 @@ class Visit(msgspec.Struct, frozen=True):
         return with_query(f"{path}?{kept}" if kept else path, changes)
 
     def page(self, template: str, status: int = 200, /, **values: object) -> Response:
-        recent = self.readings.recent()
         levels = defaultdict[str, set[str]](set)
-        for entry in recent.overview.entries if recent else ():
+        for entry in self.readings.marked_entries():
             levels[self.way_to(entry.service) or section_of(entry)].add(entry.level)
         nav = [NavLink(path, name, levels[path]) for path, name, needs in _SECTIONS if any(map(self.has, needs))]
         ways = {each.service: self.way_to(each.service) for each in self.sources.other_services}

@@ -25,7 +25,7 @@ MAX_BODY_BYTES = 64 * 1024
 MAX_SHOWN_DEPENDENCIES = 5
 _HOLD_CAUSES: dict[HoldCause, str] = {
     "breaker": "the circuit breaker of its task is open",
-    "throttled": "another service has throttled a job of its group",
+    "throttled": "a job of its group has raised ThrottledError, as after a 429",
     "group_rate": "its group has used up its rate",
     "task_rate": "its task has used up its rate",
     "queue_rate": "its queue has used up its rate limit",

@@ -6,6 +6,9 @@ from acemq import FatalError, JobRefusedError
 from acemq.deck import Deck
 from acemq.jobs import JobContext, JobFilter, Jobs, Place
 from acemq.jobs.stores.signals import WAKE_TASK
+from acemq.ops.attention.entries import NextStep
+from acemq.ops.base.sources import Sources
+from acemq.ops.explain import explain
 from acemq.testing import JobsHarness
 from tests.deck.shop import Visitor, by_header
 from tests.jobs.databases import new_database
@@ -79,6 +82,12 @@ async def test_all_children_are_counted_and_a_requeue_brings_the_cancelled_ones_
         assert counts in (await amy.open(f"explain/{handle.id}")).text
         assert "Cancel its children" not in shown.text
         assert "is under way. It waits for a worker of queue default, which is paused." in shown.text
+        await world.advance(1)
+        assert "leaves 62 cancelled children" in (await amy.open("acts/requeue-jobs", id=handle.id)).text
+        (root,) = (await explain(Sources(jobs=jobs), handle.id)).parts
+        assert root.outcome.next_step == NextStep("jobs requeue", (handle.id,), {"--children": None})
+        ends = {(each.outcome.state, each.outcome.level) for each in root.parts}
+        assert ends == {("succeeded", "done"), ("cancelled", "dropped")}
         form = await amy.press(shown, "Requeue with its children")
         assert "Requeue document with 62 cancelled children" in form.text
         shown = await amy.press(form, "Requeue them")

@@ -70,7 +70,38 @@ async def test_the_page_of_a_job_says_that_it_has_stalled(calm_shop, amy):
     await calm_shop.jobs.signal(handle.id, name)
     name = "decision"
     await calm_shop.run_workflows()
-    assert "It has stalled" in (await amy.open(f"jobs/{handle.id}")).text
+    page = await amy.open(f"jobs/{handle.id}")
+    assert ("It has stalled" in page.text, "Deploy a build that fits" in page.text) == (True, True)
+    assert "acts/signal" not in page.html
+    assert "Job approve has stalled" in (await amy.open(f"explain/{handle.id}")).text
+
+
+async def test_the_page_of_a_job_that_has_stalled_at_a_new_step_has_the_command_that_permits_it(calm_shop, amy):
+    @calm_shop.jobs.task("approve", queue="workflows")
+    async def approve(job: JobContext) -> None:
+        if is_changed:
+            await job.step("check", int)
+        await job.wait_for("offer", None)
+        await job.step("ask", int)
+        await job.wait_for("approval", None)
+
+    is_changed, handle = False, await approve.enqueue()
+    await calm_shop.jobs.signal(handle.id, "offer")
+    await calm_shop.run_workflows()
+    is_changed = True
+    await calm_shop.jobs.signal(handle.id, "approval")
+    await calm_shop.run_workflows()
+    assert f"""acemq jobs signal {handle.id} acemq.allow '"check"' --id""" in (await amy.open(f"jobs/{handle.id}")).text
+    assert ".…" not in (await amy.open()).text
+
+
+async def test_the_marks_of_the_navigation_outlast_an_act(calm_shop, amy):
+    await calm_shop.fail_workflows(1)
+    handle = await calm_shop.jobs.task("later")(lambda: None).options(delay=60).enqueue()
+    await amy.open()
+    page = await amy.press(await amy.open(f"jobs/{handle.id}"), "Cancel this job")
+    assert "needs attention" in page.html
+    assert "needs attention" in (await amy.open("jobs")).html
 
 
 async def test_a_fault_names_the_step_that_a_plain_requeue_does_not_repeat(calm_shop, amy):

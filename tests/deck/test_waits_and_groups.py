@@ -90,8 +90,10 @@ async def test_a_held_group_is_shown_with_the_end_of_its_hold_and_needs_no_opera
     assert ("Held groups1" in page.text, "Held until" in page.text) == (True, True)
     assert f"{group.held_until:%H:%M}" in page.html
     assert "Nothing needs an operator" in overview.text
-    assert f"holds 1 group, such as {MARKUP} for" in overview.text
+    assert f"or a ThrottledError holds 1 group, such as {MARKUP} for" in overview.text
     assert "<i>" not in overview.html
+    assert "<code>acemq jobs groups default</code>" in overview.html
+    assert (" so far" in overview.text, "Lag0 s Oldest held job" in page.text) == (True, True)
 
 
 async def test_an_operator_enqueues_into_a_group(jobs):
@@ -133,7 +135,9 @@ async def test_run_now_says_that_a_throttled_job_is_still_held(jobs):
     handle, amy = await refused.options(group="acme").enqueue(), visitor(jobs)
     await jobs.run("default", until_idle=True)
     page = await amy.press(await amy.open(f"jobs/{handle.id}"), "Run now")
-    assert "It is still held, because another service has throttled a job of its group." in page.text
+    cause = "a job of its group has raised ThrottledError, as after a 429"
+    assert f"It is still held, because {cause}." in page.text
+    assert cause in (await amy.open(f"explain/{handle.id}")).text
     assert "due now" not in page.text
 
 

@@ -4,6 +4,7 @@ from datetime import timedelta
 from functools import partial
 from urllib.parse import unquote
 
+from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
@@ -313,7 +314,12 @@ def _selection(fields: FormFields) -> JobSelection:
 
 
 async def _preview(verb: JobVerb, visit: Visit) -> Preview[JobRecord]:
-    return await bulk_jobs.preview(visit.jobs, verb, _selection(visit.fields))
+    preview = await bulk_jobs.preview(visit.jobs, verb, _selection(visit.fields))
+    is_one_requeue = verb == "requeue" and preview.scope.most == len(preview.examples) == 1
+    if is_one_requeue and (left := await family.describe_left_dead(visit.jobs, preview.examples[0].id)):
+        advice = "If the job waits for them, it dies again. Its page can requeue it with its children."
+        return replace(preview, left_out=f"{left} {advice}")
+    return preview
 
 
 async def _cancel(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:

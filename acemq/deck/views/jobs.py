@@ -16,6 +16,8 @@ from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.jobs import JobRecord, TimelineEntry
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.values import DeadReason, JobState, Place
+from acemq.ops.attention import remedies
+from acemq.ops.facts import has_stalled
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs import workflows
 from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
@@ -67,6 +69,7 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
         details=details,
         job=details and details.job,
         has_lost_worker=details is not None and await _has_lost_worker(visit, details.job),
+        ways_out_of_stall=await remedies.for_job(jobs, details.job) if details and has_stalled(details) else (),
         trouble=None,
         errors=ShownErrors(),
         **_timeline(visit, details.timeline if details else (), now),

@@ -179,7 +179,8 @@ async def _describe_holds(jobs: Jobs, queue: QueueView, now: datetime) -> str:
     named = [f"{quoted(each.name)} for {duration_text(each.held_until - now)}" for each in groups if each.held_until]
     largest = f", such as {', '.join(named[:MAX_NAMED_GROUPS])}" if named else ""
     return (
-        f"The group rate of job queue {queue.name} holds {counted(queue.held_groups, 'group')}{largest}; "
+        f"In job queue {queue.name}, a group rate or a ThrottledError holds "
+        f"{counted(queue.held_groups, 'group')}{largest}; "
         f"`acemq jobs groups {queue.name}` lists the largest of those that have jobs."
     )
 

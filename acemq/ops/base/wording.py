@@ -17,7 +17,7 @@ def quoted(text: str) -> str:
     line = " ".join(without_secrets(text).split())
     if len(line) <= MAX_QUOTED_CHARACTERS:
         return line
-    words = line[:MAX_QUOTED_CHARACTERS].rpartition(" ")[0]
+    words = line[:MAX_QUOTED_CHARACTERS].rpartition(" ")[0].rstrip(".")
     # The beginning of a long word, such as JSON, is better than nothing.
     is_long_word = len(words) < MAX_QUOTED_CHARACTERS // 2
     return f"{line[: MAX_QUOTED_CHARACTERS - 1] if is_long_word else words}…"

@@ -66,8 +66,13 @@ async def describe_unfinished_cancel(jobs: Jobs, job: JobRecord) -> str | None:
 async def describe_left_dead(jobs: Jobs, job_id: str) -> str:
     """Say how many children a requeue without them leaves cancelled. The text is empty if there are none."""
     job = await jobs.get(job_id)
-    cancelled = [] if job is None or is_saga(job) else await (await children_of(jobs)).cancelled_with(job)
-    return f"The requeue leaves {counted_children(len(cancelled), 'cancelled')}." if cancelled else ""
+    cancelled = 0 if job is None else await count_cancelled(jobs, job)
+    return f"The requeue leaves {counted_children(cancelled, 'cancelled')}." if cancelled else ""
+
+
+async def count_cancelled(jobs: Jobs, job: JobRecord) -> int:
+    """Count the direct children that a requeue of this job can bring back."""
+    return 0 if is_saga(job) else len(await (await children_of(jobs)).cancelled_with(job))
 
 
 async def requeue_with_children(jobs: Jobs, job_id: str, how: Requeue, *, by: Actor) -> Acted:
