@@ -127,7 +127,8 @@ async def test_the_overview_looks_past_the_stalled_jobs_that_were_repaired(world
         await world.advance(1)
     await jobs.cancel(handles[2].id, by="amy")
     found = await stalled_findings(world.link, world.clock.now())
-    assert ([each.subject for each in found.entries], found.notes) == ([handles[1].id], ())
+    assert [each.subject for each in found.entries] == [handles[1].id]
+    assert not found.is_whole  # The first job is beyond the limit, so it is not counted.
     name = "approval"
     await world.advance(200)
     found = await stalled_findings(world.link, world.clock.now())
