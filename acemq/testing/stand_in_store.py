@@ -62,12 +62,12 @@ class _Cancel(NamedTuple):
     note: str
 
 
-class _Call(NamedTuple):
+class _JoinedCall(NamedTuple):
     call: StoreCall[object]
 
 
-type _Write = _Batch | Signal | Succeed | _Step | _Cancel | _Call
-_WRITES = (_Batch, Signal, Succeed, _Step, _Cancel, _Call)
+type _Write = _Batch | Signal | Succeed | _Step | _Cancel | _JoinedCall
+_WRITES = (_Batch, Signal, Succeed, _Step, _Cancel, _JoinedCall)
 
 
 class StandInStore(HarnessStore):
@@ -77,7 +77,7 @@ class StandInStore(HarnessStore):
         super().__init__(clock=clock)
         self.capabilities = replace(self.capabilities, transactional=replaced.capabilities.transactional)
         self._replaced = replaced
-        self._last_preview: tuple[_Call, StandInStore] | None = None
+        self._last_preview: tuple[_JoinedCall, StandInStore] | None = None
         """The last staged call, and the copy of this store on which it was made."""
 
     @cached_property
@@ -138,7 +138,7 @@ class StandInStore(HarnessStore):
         writes = _staged_in(connection, committer)
         preview = self._preview([each for each in writes.values() if isinstance(each, _WRITES)])
         result = run_at_once(call(preview))
-        staged = _Call(call)
+        staged = _JoinedCall(call)
         writes[partial(self._committed, staged)] = staged
         self._last_preview = staged, preview
         return result
@@ -267,7 +267,7 @@ class StandInStore(HarnessStore):
             run_at_once(self.record_step(*write))
         elif isinstance(write, _Cancel):
             run_at_once(cancel_now(self, *write))
-        elif isinstance(write, _Call):
+        elif isinstance(write, _JoinedCall):
             with suppress(AcemqError):  # Another change has come first, which a database would have locked out.
                 run_at_once(write.call(self))
         else:
@@ -280,7 +280,7 @@ def _jobs_of(writes: Iterable[object]) -> Iterator[NewJob]:
 
 def _has_call(writes: Iterable[object]) -> bool:
     """Only a copy of the store shows the effect of such a call. A copy for each enqueue would make tests slow."""
-    return any(isinstance(each, _Call) for each in writes)
+    return any(isinstance(each, _JoinedCall) for each in writes)
 
 
 def _has_cancel(job_id: str, writes: Sequence[object]) -> bool:

@@ -30,7 +30,7 @@ from acemq.ops.processes.broker_survey import read_broker
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 
 
-class _Answer(NamedTuple):
+class _SourceAnswer(NamedTuple):
     status: SourceStatus
     findings: Findings
 
@@ -78,7 +78,7 @@ async def _read_service(
         _read_further_jobs(sources, within),
     )
     survey = None if broker is None else broker.value
-    answers = list[_Answer]()
+    answers = list[_SourceAnswer]()
     if broker is not None:
         findings = None if survey is None else broker_findings(survey, sources, joins_partitions=joins_partitions)
         answers.append(_answer(broker.status, findings))
@@ -86,7 +86,7 @@ async def _read_service(
     answers += [_answer(reading.status, reading.value, outbox.options) for outbox, reading in outboxes]
     for name, note in sources.unread:
         if name == "outbox":  # The job stores that a search leaves out are read here.
-            answers.append(_Answer(SourceStatus(name, "not read"), Findings(notes=(note,))))
+            answers.append(_SourceAnswer(SourceStatus(name, "not read"), Findings(notes=(note,))))
     answers += further
     entries = [entry for each in answers for entry in each.findings.entries]
     if survey is not None:
@@ -99,10 +99,10 @@ async def _read_service(
     return Overview(by_urgency(entries), statuses, notes, survey, holds)
 
 
-async def _read_further_jobs(sources: Sources, within: timedelta) -> list[_Answer]:
+async def _read_further_jobs(sources: Sources, within: timedelta) -> list[_SourceAnswer]:
     """Commands and pages work on one job store, so each entry of another leads to the overview of that store."""
 
-    async def read(number: int, jobs: Jobs, name: str | None) -> _Answer:
+    async def read(number: int, jobs: Jobs, name: str | None) -> _SourceAnswer:
         (reading,) = await read_each(sources, {"job store": partial(job_findings, jobs, schedule_findings)}, within)
         status, found = _answer(reading.status, reading.value)
         store = name or f"job store {number} of the App"
@@ -111,17 +111,19 @@ async def _read_further_jobs(sources: Sources, within: timedelta) -> list[_Answe
             replace(each, subject=store, detail=f"In {store}: {each.detail}", next_step=step) for each in found.entries
         )
         notes, holds = (tuple(f"In {store}: {text}" for text in texts) for texts in (found.notes, found.holds))
-        return _Answer(status, Findings(tuple(entries), notes, holds))
+        return _SourceAnswer(status, Findings(tuple(entries), notes, holds))
 
     return await asyncio.gather(*(read(number, *each) for number, each in enumerate(sources.further_jobs, 2)))
 
 
-def _answer(status: SourceStatus, findings: Findings | None, options: Mapping[str, str] = frozendict()) -> _Answer:
+def _answer(
+    status: SourceStatus, findings: Findings | None, options: Mapping[str, str] = frozendict()
+) -> _SourceAnswer:
     """`options`: those with which a command selects the source."""
     if findings is not None:
-        return _Answer(status if findings.is_whole else status.in_part(), findings)
+        return _SourceAnswer(status if findings.is_whole else status.in_part(), findings)
     if status.state == "absent":
-        return _Answer(status, Findings())
+        return _SourceAnswer(status, Findings())
     name = status.name
     silence = Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name], (), options))
-    return _Answer(status, Findings((silence,)))
+    return _SourceAnswer(status, Findings((silence,)))
