@@ -22,7 +22,7 @@ class Family:
 
     id: str
     cancelled: list[Family]
-    """Those that its cancel has ended, in the order of their enqueue."""
+    """The children that its cancel has ended, in the order of their enqueue."""
     stopping: int
     lost: int
     other_dead: int

@@ -53,7 +53,7 @@ class KeySignal:
 async def receiver_of(store: JobStore, tasks: Sequence[str], key: str, name: str) -> str:
     """Return the id of the job that is to get the signal `name`. Raises `NotWaitingError` if no job has had the key.
 
-    A job that has ended for good is returned last. It refuses the signal, and tells its sender of a repeat.
+    A job that no requeue is expected for is returned last. It refuses the signal, and tells its sender of a repeat.
     """
     if (holder := await holder_of(store, tasks, key)) is not None:
         return holder
