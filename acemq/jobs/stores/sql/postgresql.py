@@ -8,36 +8,30 @@ from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import Any
 
-import msgspec
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.errors import error_code
-from acemq._drivers.sql.looks import find_writers
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.stores.signals import PREFIX, accept, is_progress, prefixes_to_read
 from acemq.jobs.stores.sql import postgresql_statements as sql
-from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
-from acemq.jobs.stores.sql.fetching import in_order, rotated
-from acemq.jobs.stores.sql.followups import RETRY_MICROSECONDS
 from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
+from acemq.jobs.stores.sql.postgresql_fetch import FastFetches
 from acemq.jobs.stores.sql.results import NewStep, to_encoded
 from acemq.jobs.stores.sql.rows import (
     Row,
     Values,
     maybe_microseconds,
-    maybe_time,
-    to_fetched,
+    to_array,
     to_microseconds,
     to_text,
     to_time,
 )
-from acemq.jobs.stores.sql.start_permits import stored_limits, valid_until
 from acemq.jobs.stores.sql.turns import Turns
 from acemq.jobs.values import (
     GROUP_HEADER,
@@ -49,7 +43,6 @@ from acemq.jobs.values import (
     NewJob,
     Signal,
     Start,
-    StartPermit,
     Succeed,
 )
 
@@ -70,9 +63,6 @@ class FastSteps:
         self, database: JobDatabase, layout: TableLayout, turns: Turns, notifications: Notifications, *, is_own: bool
     ) -> None:
         self._layout = layout
-        self._turns = turns
-        self._shared: set[tuple[str, ...]] = set()
-        """The queues of the requests whose last fetch has found groups."""
         pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
         keeps = is_own or pool_size >= _MIN_POOL
         self._inserting = KeptDriverConnection(database, keeps=is_own)
@@ -85,8 +75,7 @@ class FastSteps:
         self._can_settle = False
         self.expects_locks = False
         """Whether `SUCCEED` has ever left out a job. Until then, the server is spared the longer statement."""
-        self._bookmarks = Bookmarks()
-        self._floors = Floors()
+        self._fetches = FastFetches(self._fetching, turns, self._pass_on_locks)
         self._stripe = random.randrange(STRIPES)
 
     def name_tables(self) -> None:
@@ -94,8 +83,6 @@ class FastSteps:
         names = sql.table_names(self._layout.known())
         self._insert = sql.INSERT.format_map(names)
         self._insert_grouped = sql.INSERT_GROUPED.format_map(names)
-        self._fetch = sql.FETCH.format_map(names)
-        self._fetch_in_turns = sql.FETCH_IN_TURNS.format_map(names)
         self._start = sql.START.format_map(names)
         self._succeed = sql.SUCCEED.format_map(names)
         self._succeed_and_pass_on = sql.SUCCEED_AND_PASS_ON.format_map(names)
@@ -104,7 +91,7 @@ class FastSteps:
         self._steps = sql.STEPS.format_map(names)
         self._wait = sql.WAIT.format_map(names)
         self._wake = sql.WAKE.format_map(names)
-        self._find_writers = find_writers(names["jobs"])
+        self._fetches.name_tables(names)
 
     async def close(self) -> None:
         for each in (self._inserting, self._fetching, self._settling):
@@ -124,79 +111,20 @@ class FastSteps:
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
         values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
         statement = self._insert_grouped if shared else self._insert
-        own = ([to_text(job.headers) for job in jobs], _array([turn_of(job.group) for job in jobs])) if shared else ()
+        own = ([to_text(job.headers) for job in jobs], to_array([turn_of(job.group) for job in jobs])) if shared else ()
         return list(map(Inserted, ids)) if await self._inserting.fetch(statement, now, *values, *own) else None
 
     async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
             await self.settle(now, ())
             self._can_settle = True
-        if request.queues in self._shared:
-            return await self._fetch_turns(now, request)
-        return await self._fetch_oldest(now, request, has_passed_on=False)
-
-    async def _fetch_oldest(self, now: int | None, request: JobFetchRequest, *, has_passed_on: bool) -> Fetched | None:
-        bookmarks = self._bookmarks.to_text()
-        floor = self._floors.of(request)
-        if not (bookmarks or floor) and self._floors.needs_writers:
-            with self._floors.writers.noting_denial():
-                (found,) = await self._fetching.fetch(self._find_writers)
-                self._floors.writers.note(0, *found.values())
-        values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
-        rows = await self._fetching.fetch(self._fetch, now, *values, has_passed_on)
-        if (first := rows[0])["has_turns"]:
-            self._shared.add(request.queues)
-            return await self._fetch_turns(now, request)
-        if first["is_declined"] and not first["is_limited"]:  # follow-ups are stored
-            is_done = await self._pass_on_locks(now)
-            return await self._fetch_oldest(now, request, has_passed_on=True) if is_done else None
-        taken = [] if first["id"] is None else in_order(rows, request)
-        if len(taken) == request.most and now is None:
-            self._bookmarks.move_to(taken)
-        else:
-            self._bookmarks.clear()
-            # With several sub-queues, a fetch that loses its chosen jobs to another worker leaves the others.
-            if now is None and first["ready"] <= 1 and not (bookmarks or floor or first["is_declined"]):
-                self._floors.note_full_look(request, first["now"], first["seconds"])
-        if taken:
-            return _to_fetched(taken)
-        if first["is_declined"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
-            return None
-        if bookmarks:
-            return await self._fetch_oldest(now, request, has_passed_on=has_passed_on)
-        soon = first["now"] + RETRY_MICROSECONDS if has_passed_on else None  # another worker may have had some of them
-        next_due = min(filter(None, (first["next_due"], floor and floor.next_look, soon)), default=None)
-        return Fetched(
-            next_due=maybe_time(next_due),
-            contended=first["ready"] > 0,
-            is_partial=floor is not None,
-            now=to_time(first["now"]),
-        )
+        return await self._fetches.fetch(now, request)
 
     async def _pass_on_locks(self, now: int | None) -> bool:
         """Return whether no follow-up is left for the general fetch."""
         (row,) = await self._fetching.fetch(self._pass_on, now, self._channel)
         self._changes.notify(row["queues"])
         return bool(row["is_done"])
-
-    async def _fetch_turns(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
-        turns = self._turns
-        if turns.needs_sweep(request.queues):
-            self._shared.discard(request.queues)  # the general fetch sweeps only if there still are groups
-            return None
-        own = (lane for lane in turns.cursors.copy() if lane[2] == request.tasks)
-        cursors = to_text({f"{lane[0]} {lane[1]}": turns.cursor(lane) for lane in own})
-        values = (*_fetch_values(request, None, 0), cursors, turns.start)
-        rows = await self._fetching.fetch(self._fetch_in_turns, now, *values)
-        if not (first := rows[0])["has_turns"]:
-            self._shared.discard(request.queues)
-        if first["id"] is None:
-            is_idle = not (first["ready"] or first["is_declined"])
-            return Fetched(next_due=maybe_time(first["next_due"]), now=to_time(first["now"])) if is_idle else None
-        taken = in_order(rows, request, turns)
-        for lane, turn in {(row["queue"], row["rank_key"], request.tasks): row["turn"] for row in taken}.items():
-            turns.move_past(turn, lane)
-        return _to_fetched(taken)
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
@@ -207,7 +135,7 @@ class FastSteps:
             for each in starts
         ]
         rows.sort(key=itemgetter(0))
-        (started,) = await self._fetching.fetch(self._start, now, *map(_array, _columns(rows, 6)))
+        (started,) = await self._fetching.fetch(self._start, now, *map(to_array, _columns(rows, 6)))
         return [True] * len(starts) if started["count"] == len(starts) else None
 
     async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
@@ -221,7 +149,7 @@ class FastSteps:
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
         results = _results_of([outcomes[place] for _, _, place in runs])
-        values = (now, _array(ids), _array(fences), self._stripe, len(ids), *results)
+        values = (now, to_array(ids), to_array(fences), self._stripe, len(ids), *results)
         text, more = (self._succeed_and_pass_on, [self._channel]) if self.expects_locks else (self._succeed, [])
         try:
             (row,) = await self._settling.fetch(text, *values, *more)
@@ -269,12 +197,6 @@ class FastSteps:
         return woken[0]["queue"] if woken else None
 
 
-def _fetch_values(request: JobFetchRequest, bookmarks: str | None, floor: int) -> tuple[object, ...]:
-    where = (rotated(request), list(request.tasks), request.node, bookmarks)
-    values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
-    return *where, *values, *_permit(request.start), [*request.rates, *request.group_rates], floor
-
-
 def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:
     rows = [
         (number, result.value.payload, result.value.content_type, to_microseconds(result.keep))
@@ -284,13 +206,7 @@ def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:
     if not rows:
         return (None,) * 4  # NULL unnests to no row, and costs a driver less than an empty array.
     numbers, payloads, content_types, keeps = _columns(rows, 4)
-    return _array(numbers), payloads, content_types, _array(keeps)
-
-
-def _to_fetched(rows: Sequence[Row]) -> Fetched:
-    generations = msgspec.json.decode(rows[0]["generations"] or "{}")
-    jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in rows])
-    return Fetched(jobs=jobs, now=to_time(rows[0]["now"]))
+    return to_array(numbers), payloads, content_types, to_array(keeps)
 
 
 def _common_values(job: NewJob) -> Values:
@@ -314,19 +230,6 @@ def _common_values(job: NewJob) -> Values:
 @lru_cache(maxsize=256)
 def _terms(lease: timedelta, attempts: int | None, age: timedelta | None, again: bool) -> tuple[int | None, ...]:
     return to_microseconds(lease), attempts, maybe_microseconds(age), int(again)
-
-
-@lru_cache(maxsize=16)
-def _permit(permit: StartPermit | None) -> tuple[str | int | None, ...]:
-    if permit is None:
-        return None, None, None
-    limits = [" ".join("" if value is None else str(value) for value in each) for each in stored_limits(permit)]
-    return _array(limits), valid_until(permit), to_microseconds(permit.lease)
-
-
-def _array(values: Sequence[str | int | None]) -> str:
-    """Return the literal of an array of numbers or ids. Drivers test the class of each element, which is slow."""
-    return f"{{{msgspec.json.encode(values).decode()[1:-1]}}}"
 
 
 def _columns(rows: Sequence[tuple[Any, ...]], count: int) -> list[Sequence[Any]]:

@@ -10,8 +10,6 @@ from sqlalchemy.dialects.postgresql.base import PGDialect
 
 from acemq._drivers.sql.dialects import POSTGRESQL
 from acemq.jobs.stores.changes import ANY_QUEUE
-from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
-from acemq.jobs.stores.sql.groups import TURNS
 from acemq.jobs.stores.sql.rows import LOCKED
 from acemq.jobs.stores.sql.tables import KEPT, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT
@@ -22,24 +20,13 @@ def table_names(tables: JobTables) -> dict[str, str]:
     return {name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)}
 
 
-_NOW = f"(SELECT coalesce($1::bigint, {POSTGRESQL.statement_now}))"
+NOW = f"(SELECT coalesce($1::bigint, {POSTGRESQL.statement_now}))"
 NAMED_NOW = f"coalesce(:given_now, {POSTGRESQL.statement_now})"
 """The statements in a caller's transaction go through SQLAlchemy or Django, and name their parameters."""
 
-_PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
-_DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
-  ORDER BY due_at, created_at, id"""
-
-_HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
-_OF_SUBQUEUE = "queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
-_TURNS = f"{_HAS_TURN} AND waiting = 0 AND {_OF_SUBQUEUE} AND due_at <= {_NOW}"
-_IN_TURN = "ORDER BY turn, due_at, created_at, id"
-_IS_LATER_DUE = f"""(
-  SELECT due_at FROM {_HAS_TURN} AND waiting > 0 AND {_OF_SUBQUEUE} ORDER BY due_at LIMIT 1) <= {_NOW}"""
-_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE}) IS TRUE"
-
+HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
 TURN_IN_QUEUE = f"""(
-  SELECT 0 FROM {_HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
+  SELECT 0 FROM {HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
 """The turn of a new job without a group: null, unless its queue has jobs that take turns."""
 
 
@@ -48,7 +35,7 @@ def _inserting(headers: str, turn: str) -> str:
     return f"""
 WITH kind AS MATERIALIZED (
   SELECT *, greatest(now + delay, run_at) AS due
-  FROM {_NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
+  FROM {NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
     node text, rank_key smallint, content_type text, max_attempts int, max_age bigint, retry_after_crash smallint,
     created_by text, headers text, tags text, delay bigint, run_at bigint, is_shared bool)
   WHERE NOT EXISTS (SELECT FROM {{done}} WHERE id = ANY ($3::text[]))
@@ -86,126 +73,6 @@ INSERT_GROUPED = _inserting(
 )
 """An insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
 
-_PERMITTED = f"""(
-  SELECT $10::text::text[] FROM {{workers}} w WHERE w.id = $7 AND alive_until = $11 AND alive_until > {_NOW}
-    AND clock_timestamp() < now() + interval '5 s' FOR UPDATE SKIP LOCKED)::text[]"""
-"""The limits in a valid start permit. A statement that has waited, as behind a migration, may have lost its worker."""
-
-_LEAST_FENCE = f"(SELECT ({_NOW} - {FENCE_EPOCH}) / {FENCE_TICK} WHERE $1::bigint IS NULL)"
-
-_OPEN = f"""open AS MATERIALIZED (
-  SELECT s.*, subqueue, b.generation, coalesce(q.cap, q.group_cap) IS NOT NULL OR coalesce(b.state, 0) <> 0
-      OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
-    coalesce((mark ->> 0)::bigint, $14::bigint) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
-    coalesce(mark ->> 2, '') AS from_id
-  FROM (SELECT DISTINCT queue, task, node, rank_key FROM {{subqueue_rows}}) s
-    LEFT JOIN {{queues}} q ON q.name = s.queue LEFT JOIN {{breakers}} b ON b.task = s.task,
-    LATERAL (SELECT concat_ws(' ', s.queue, s.task, s.node, s.rank_key) AS subqueue) named,
-    LATERAL (SELECT (SELECT $5::text::jsonb) -> subqueue AS mark) marked
-  WHERE s.queue = ANY ($2::text[]) AND s.task = ANY ($3::text[]) AND s.node IN ('', $4) AND q.paused_at IS NULL
-    AND q.cap IS DISTINCT FROM 0 AND (coalesce(b.state, 0) = 0 OR b.until <= {_NOW}))"""
-
-_HAS_FOLLOWUPS = "(SELECT FROM {followups} ORDER BY at LIMIT 1)"
-
-
-def _taking(rows: str) -> str:
-    """Return the end of a fetch. `rows`: a query that locks jobs and returns their `ctid`."""
-    return f"""taken AS (
-  UPDATE {{jobs}} SET fence = greatest(fence + 1, {_LEAST_FENCE}),
-    worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
-    (state, attempt, started_at, lease_until) = (
-      SELECT 1 + starts::int, attempt + starts::int, CASE WHEN starts THEN {_NOW} ELSE started_at END,
-        {_NOW} + CASE WHEN starts THEN $12::bigint ELSE $9::bigint END
-      FROM (SELECT (attempt = 0 AND dedupe_until IS DISTINCT FROM 1
-        AND concat(task, ' ', max_attempts, ' ', max_age, ' ', retry_after_crash) = ANY ({_PERMITTED})) IS TRUE
-        OFFSET 0) AS decided (starts))
-  WHERE ctid = ANY (ARRAY({rows} WHERE NOT EXISTS (SELECT FROM declined)))
-  RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
-    state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
-    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by, turn)
-SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
-  EXISTS (SELECT FROM declined) AS is_declined, EXISTS (SELECT FROM ready WHERE has_turns) AS has_turns,
-  EXISTS (SELECT FROM ready WHERE is_limited) AS is_limited,
-  (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
-  CASE WHEN id IS NULL THEN (
-    SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o)
-  END AS next_due,
-  extract(epoch FROM clock_timestamp() - statement_timestamp())::float8 AS seconds
-FROM (SELECT) one LEFT JOIN taken ON true"""
-
-
-FETCH = f"""
-WITH {_OPEN},
-ready AS MATERIALIZED (
-  SELECT queue, task, node, rank_key, subqueue, generation, is_limited, {_HAS_TURNS} AS has_turns, j.*
-  FROM open o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT 1) j (from_due, from_created, from_id)),
-declined AS MATERIALIZED (
-  SELECT FROM ready WHERE is_limited OR has_turns UNION ALL SELECT FROM {_HAS_FOLLOWUPS} f WHERE NOT $15::bool),
-chosen AS MATERIALIZED (
-  SELECT subqueue FROM ready o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT $6) j
-  ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY due_at, created_at, id),
-    array_position($2::text[], queue::text)
-  LIMIT $6),
-""" + _taking(f"""
-    SELECT j.ctid FROM ready o, LATERAL (
-      SELECT ctid FROM {_DUE}
-      LIMIT CASE (SELECT count(*) FROM ready) WHEN 1 THEN $6
-        ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
-      FOR UPDATE SKIP LOCKED) j""")
-"""Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
-count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
-So have stored follow-ups, unless `$15` says that they have just been handled.
-
-`$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
-was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`.
-
-The later parts begin at the job that `ready` has found, so that the entries of finished jobs are read only once."""
-
-_FIRST_AFTER = f"SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn > {{}} AND turn <= high {_IN_TURN} LIMIT 1"
-
-FETCH_IN_TURNS = f"""
-WITH {_OPEN},
-ready AS MATERIALIZED (
-  SELECT o.*, {_HAS_TURNS} AS has_turns, j.turn IS NULL AS has_unturned,
-    coalesce((($15::text::jsonb) ->> concat(queue, ' ', rank_key))::bigint, $16::bigint) AS cursor
-  FROM open o, LATERAL (SELECT turn FROM {_DUE} LIMIT 1) j),
-declined AS MATERIALIZED (
-  SELECT FROM ready o WHERE is_limited OR (has_turns AND has_unturned) OR {_IS_LATER_DUE} UNION ALL {_HAS_FOLLOWUPS}),
-listed AS (
-  SELECT subqueue, queue, rank_key, cursor, j.* FROM ready o, LATERAL (
-    WITH RECURSIVE rounds AS (
-      SELECT walk.* FROM (VALUES (cursor, {TURNS}), (-1, cursor)) AS ranges (low, high), LATERAL (
-        WITH RECURSIVE walk AS (
-          ({_FIRST_AFTER.replace("{}", "low")})
-          UNION ALL SELECT next.* FROM walk, LATERAL ({_FIRST_AFTER.replace("{}", "walk.turn")}) next)
-        SELECT * FROM walk) walk
-      UNION ALL SELECT next.* FROM rounds r, LATERAL (
-        SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn = r.turn
-          AND (due_at, created_at, id) > (r.due_at, r.created_at, r.id) {_IN_TURN} LIMIT 1) next)
-    SELECT * FROM rounds LIMIT $6) j
-  UNION ALL
-  SELECT subqueue, queue, rank_key, cursor, j.* FROM ready o, LATERAL (
-    SELECT NULL::bigint, due_at, created_at, id FROM {_DUE} LIMIT $6 * (NOT has_turns)::int) j),
-chosen AS MATERIALIZED (
-  SELECT subqueue, turn, count(*) AS quota FROM (
-    SELECT subqueue, turn FROM (
-      SELECT *, coalesce(turn, 0) AS own,
-        row_number() OVER (PARTITION BY rank_key, queue, coalesce(turn, 0) ORDER BY due_at, created_at, id) AS round
-      FROM listed) numbered
-    ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY round, own <= cursor, own),
-      array_position($2::text[], queue::text)
-    LIMIT $6) first GROUP BY subqueue, turn),
-""" + _taking(f"""
-    SELECT j.ctid FROM chosen JOIN ready o USING (subqueue), LATERAL (
-      SELECT * FROM (
-        SELECT ctid FROM {_TURNS} AND turn = chosen.turn {_IN_TURN} LIMIT quota FOR UPDATE SKIP LOCKED) turned
-      UNION ALL SELECT * FROM (
-        SELECT ctid FROM {_DUE} LIMIT quota * (chosen.turn IS NULL)::int FOR UPDATE SKIP LOCKED) unturned) j""")
-"""`FETCH` for queues with groups. `$15` has the cursors, and `$16` the cursor of all other queues and priorities.
-
-It walks from the cursor to the first job of each group, and goes round again until it has `$6` jobs.
-It declines if a job has to be admitted to the index `turns`."""
-
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""
 
@@ -216,7 +83,7 @@ locked AS MATERIALIZED (
     SELECT id FROM {{jobs}} WHERE id = ANY (ARRAY(SELECT job_id FROM keyed)) FOR UPDATE SKIP LOCKED))
   FOR UPDATE SKIP LOCKED),
 started AS (
-  UPDATE {{jobs}} j SET state = 2, attempt = attempt + 1, started_at = {_NOW}, lease_until = {_NOW} + b.lease,
+  UPDATE {{jobs}} j SET state = 2, attempt = attempt + 1, started_at = {NOW}, lease_until = {NOW} + b.lease,
     max_attempts = b.max_attempts, max_age = b.max_age, retry_after_crash = b.again
   FROM unnest($2::text::text[], $3::text::bigint[], $4::text::bigint[], $5::text::int[], $6::text::bigint[],
     $7::text::smallint[]) AS b (id, fence, lease, max_attempts, max_age, again)
@@ -238,22 +105,22 @@ def _archiving(condition: str) -> str:
 WITH gone AS (
   DELETE FROM {{jobs}} j USING unnest($2::text::text[], $3::text::bigint[]) WITH ORDINALITY AS b (id, fence, number)
   WHERE {_IS_RUN} AND j.state + 0 = 2 AND {condition}
-  RETURNING number, greatest(0, {_NOW} - started_at) AS duration, j.*),
+  RETURNING number, greatest(0, {NOW} - started_at) AS duration, j.*),
 freed AS (
   DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM gone WHERE dedupe_until = 0)) RETURNING 1),
 counted AS (
   INSERT INTO {{series}} AS s (minute, queue, task, outcome, stripe, n, total_us, max_us)
-  SELECT {_NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
+  SELECT {NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
   FROM gone GROUP BY queue, task ORDER BY queue, task
   {_ADD_TO_SERIES} RETURNING 1),
 kept AS (
   INSERT INTO {{results}} (job_id, task, payload, content_type, expires_at)
-  SELECT id, task, ($7::text[])[place], ($8::text[])[place], {_NOW} + keep
+  SELECT id, task, ($7::text[])[place], ($8::text[])[place], {NOW} + keep
   FROM unnest($6::text::bigint[], $9::text::bigint[]) WITH ORDINALITY AS r (number, keep, place)
     JOIN gone USING (number) ON CONFLICT DO NOTHING),
 archived AS (
   INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
-  SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)"""
+  SELECT {", ".join(KEPT)}, {NOW}, duration, 'succeeded' FROM gone)"""
 
 
 _ARCHIVED = """
@@ -276,7 +143,7 @@ held AS MATERIALIZED (
   SELECT s.* FROM seen s, LATERAL (
     SELECT FROM {{locks}} WHERE lock_key = s.lock_key AND xmin = s.version FOR UPDATE SKIP LOCKED) unchanged),
 heads AS (
-  UPDATE {{jobs}} SET state = 0, due_at = greatest(due_at, {_NOW}), eligible_since = greatest(due_at, {_NOW})
+  UPDATE {{jobs}} SET state = 0, due_at = greatest(due_at, {NOW}), eligible_since = greatest(due_at, {NOW})
   WHERE id = ANY (ARRAY(
     SELECT id FROM {{jobs}} WHERE id = ANY (ARRAY(SELECT next FROM held)) AND state + 0 = {LOCKED}
     FOR UPDATE SKIP LOCKED))
@@ -287,7 +154,7 @@ unused AS (
   DELETE FROM {{locks}} WHERE lock_key = ANY (ARRAY(SELECT lock_key FROM held WHERE next IS NULL)) RETURNING lock_key),
 put_off AS (
   INSERT INTO {{followups}} (at, nonce, kind, name)
-  SELECT {_NOW}, random() * 2 ^ 62, 'lock', lock_key FROM seen
+  SELECT {NOW}, random() * 2 ^ 62, 'lock', lock_key FROM seen
   WHERE lock_key NOT IN (SELECT lock_key FROM passed UNION ALL SELECT lock_key FROM unused) RETURNING 1)
 {_ARCHIVED}, (
   SELECT count(pg_notify($10, queue)::text)
@@ -347,7 +214,7 @@ unused AS (
   DELETE FROM {{locks}} WHERE lock_key = ANY (ARRAY(SELECT lock_key FROM held WHERE NOT is_taken AND next IS NULL))
   RETURNING lock_key),
 heads AS (
-  UPDATE {{jobs}} SET state = 0, due_at = greatest(due_at, {_NOW}), eligible_since = greatest(due_at, {_NOW})
+  UPDATE {{jobs}} SET state = 0, due_at = greatest(due_at, {NOW}), eligible_since = greatest(due_at, {NOW})
   WHERE id = ANY (ARRAY(SELECT head FROM created UNION ALL SELECT head FROM written WHERE NOT is_taken))
   RETURNING queue),
 handled AS (
@@ -386,7 +253,7 @@ SELECT number FROM held"""
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 
 WAIT = f"""
-SELECT name, CASE WHEN name ^@ ANY ($4::text[]) THEN payload ELSE '' END AS payload, content_type, {_NOW} AS now
+SELECT name, CASE WHEN name ^@ ANY ($4::text[]) THEN payload ELSE '' END AS payload, content_type, {NOW} AS now
 FROM {{steps}} WHERE job_id = $2 AND name ^@ $3::text"""
 """Returns the entries of a job that begin with `$3`. Only those that begin with one of `$4` have their payloads."""
 
@@ -399,7 +266,7 @@ stored AS (
   ON CONFLICT DO NOTHING RETURNING job_id),
 receipt AS (
   INSERT INTO {{steps}} (job_id, name, payload, content_type) SELECT job_id, $7, $8, $9 FROM stored)
-UPDATE {{jobs}} SET due_at = least(due_at, {_NOW}), eligible_since = least(due_at, {_NOW}), waiting = 0
+UPDATE {{jobs}} SET due_at = least(due_at, {NOW}), eligible_since = least(due_at, {NOW}), waiting = 0
 WHERE id = (SELECT job_id FROM stored)
 RETURNING queue, CASE WHEN $6::text IS NOT NULL THEN pg_notify($6, queue)::text END"""
 """Stores a signal for a suspended job. Enqueues share its connection, so it waits for no caller's signal."""

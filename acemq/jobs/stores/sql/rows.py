@@ -208,3 +208,8 @@ def to_record(place: Place, row: Row) -> JobRecord:
 def sorted_ids(ids: Sequence[str]) -> list[str]:
     """Return each id once, in the order in which every statement locks rows. Otherwise two would deadlock."""
     return sorted(set(ids))
+
+
+def to_array(values: Sequence[str | int | None]) -> str:
+    """Return PostgreSQL's literal for numbers or ids. Drivers test the class of each element, which is slow."""
+    return f"{{{msgspec.json.encode(values).decode()[1:-1]}}}"
