@@ -22,6 +22,7 @@ from datetime import UTC, datetime, timedelta
 from functools import wraps
 from time import monotonic, time_ns
 
+import anyio.to_thread
 import pytest
 
 from acemq.core.clock import SystemClock
@@ -86,6 +87,7 @@ class VirtualTime:
 
         ends_at(threading.Thread, "start", unless=lambda thread: thread.name == WATCH_THREAD)
         ends_at(ThreadPoolExecutor, "submit")
+        ends_at(anyio.to_thread, "run_sync")  # Its idle threads outlast a test.
         ends_at(asyncio.BaseEventLoop, "run_in_executor")
         ends_at(asyncio.BaseEventLoop, "call_soon_threadsafe", unless=lambda loop, *_: _is_of_the_test(loop))
         ends_at(subprocess.Popen, "__init__")
