@@ -21,7 +21,7 @@ from acemq._drivers.sql.install_lock import stable_hash
 from acemq.jobs.stores.sql.groups import holds_key, throttles_key, turn_of
 from acemq.jobs.stores.sql.rows import Values, to_microseconds
 from acemq.jobs.stores.sql.tables import JobTables
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, is_among
 from acemq.jobs.values import Rate, RateLimit
 from acemq.jobs.values.costs import ENDED_HOLD_KEPT, LONGEST_LEAD, time_for_excess
 from acemq.jobs.values.limits import MAX_RATE
@@ -210,11 +210,12 @@ def _select_rooms(tables: JobTables) -> sa.Executable:
         .limit(1)
         .scalar_subquery()
     )
-    return sa.select(r.rate_key, (first_recent - before - 1).label("room")).where(r.rate_key.in_(sa.bindparam("keys")))
+    room = (first_recent - before - 1).label("room")
+    return sa.select(r.rate_key, room).where(is_among(tables.dialect, r.rate_key, "keys"))
 
 
 @lru_cache(maxsize=8)
 def _select_holds(tables: JobTables) -> sa.Executable:
     s = tables.starts.c
     found = sa.select(s.number, s.at).where(s.rate_key == sa.bindparam("key"), s.at > sa.bindparam("now"))
-    return found.where(s.number.in_(sa.bindparam("turns")))
+    return found.where(is_among(tables.dialect, s.number, "turns"))

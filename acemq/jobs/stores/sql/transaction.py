@@ -3,6 +3,7 @@
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import islice
 from typing import Any, Literal, cast
 
@@ -23,15 +24,23 @@ ROWS_PER_STATEMENT = 999
 """Databases limit the parameters of a statement. MariaDB turns a list of 1,000 into a join."""
 _BY_PRIMARY_KEY = "FORCE INDEX (PRIMARY)"
 """MySQL would rather read all of a small table, and then wait for each row of a caller's open transaction."""
+_NUMBERS = postgresql.ARRAY(sa.BigInteger(), dimensions=1)
+_TEXTS = postgresql.ARRAY(sa.Text(), dimensions=1)
 
 
 class JobTransaction:
     """Runs statements on a connection that is in a transaction. Whoever began that ends it."""
 
     def __init__(
-        self, connection: sa.Connection, tables: JobTables, now: int | None, *, is_callers: bool = False
+        self,
+        connection: sa.Connection,
+        tables: JobTables,
+        now: int | None,
+        *,
+        is_callers: bool = False,
+        has_own_settings: bool = False,
     ) -> None:
-        """`now`: the time, unless that of the database counts."""
+        """`now`: the time, unless that of the database counts. `has_own_settings`: see `frozen.OWN_SETTINGS`."""
         self.connection, self.tables = connection, tables
         self.dialect = connection.dialect.name
         self.wakes: set[str] = set()
@@ -45,6 +54,7 @@ class JobTransaction:
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""
+        self._has_own_settings = has_own_settings
         self.given_now = self._now = now
         """The time of a clock that replaces the database's."""
 
@@ -85,7 +95,10 @@ class JobTransaction:
         return self.connection.execute(statement, values).rowcount
 
     def insert(self, table: sa.Table, rows: Sequence[Values]) -> None:
-        if rows:
+        """All rows name the same columns."""
+        if len(rows) > 1 and self.dialect == "postgresql":
+            self.change(_insert_arrays(table, tuple(rows[0])), _to_arrays(rows))
+        elif rows:
             self.connection.execute(sa.insert(table), rows)
 
     def insert_missing(self, table: sa.Table, rows: Sequence[Values]) -> None:
@@ -185,6 +198,8 @@ class JobTransaction:
         for chunk in chunks(rows):
             if self.dialect in MYSQL:
                 change_rows(self.connection, table, chunk, [name for name in chunk[0] if name not in keys], where)
+            elif self.dialect == "postgresql":
+                self.change(_update_from_arrays(table, tuple(chunk[0])).where(*where), _to_arrays(chunk))
             else:
                 same = (table.c[name] == sa.bindparam(f"old_{name}") for name in keys)
                 given = [{f"old_{name}" if name in keys else name: row[name] for name in row} for row in chunk]
@@ -193,7 +208,51 @@ class JobTransaction:
     def by_id(self, table: sa.Table, ids: Iterable[str], column: str = "id") -> sa.ColumnElement[bool]:
         if self.dialect == "sqlite":  # a parameter for each id would take SQLAlchemy longer than the statement runs
             return table.c[column].in_(sa.select(sa.func.json_each(to_text(list(ids))).table_valued("value")))
+        if self._has_own_settings:
+            return is_among(self.dialect, table.c[column], None, list(ids))
+        # PostgreSQL would keep one plan for all arrays. One for an empty table compares each row with each id.
         return table.c[column].in_(sa.bindparam(None, list(ids), expanding=True))
+
+
+def is_among(
+    dialect: str, column: sa.Column[Any], name: str | None, values: Sequence[object] = ()
+) -> sa.ColumnElement[bool]:
+    """Compare with the list in the parameter `name`, or without a name with `values`."""
+    if dialect == "postgresql":
+        return column == sa.any_(_array_for(column, name, values))
+    return column.in_(sa.bindparam(name, values, expanding=True))
+
+
+# PostgreSQL gets one array for each column. With a parameter for each value, each number of rows would be a new
+# statement, or each row a statement of its own.
+
+
+def _array_for(column: sa.Column[Any], name: str | None, values: Sequence[object] = ()) -> sa.ColumnElement[Any]:
+    kind = _NUMBERS if isinstance(column.type, sa.Integer) else _TEXTS
+    return sa.cast(sa.bindparam(name, values, type_=kind), kind)
+
+
+def _to_arrays(rows: Sequence[Row]) -> Values:
+    return {f"all_{name}": [row[name] for row in rows] for name in rows[0]}
+
+
+def _rows_of_arrays(table: sa.Table, names: tuple[str, ...]) -> sa.TableValuedAlias:
+    arrays = [_array_for(table.c[name], f"all_{name}") for name in names]
+    return sa.func.unnest(*arrays).table_valued(*names).render_derived("given")
+
+
+@lru_cache(maxsize=64)
+def _insert_arrays(table: sa.Table, names: tuple[str, ...]) -> sa.Insert:
+    return sa.insert(table).from_select(names, sa.select(_rows_of_arrays(table, names)))
+
+
+@lru_cache(maxsize=64)
+def _update_from_arrays(table: sa.Table, names: tuple[str, ...]) -> sa.Update:
+    given = _rows_of_arrays(table, names)
+    keys = table.primary_key.columns.keys()
+    # `ANY` rules out hash and merge joins, so each row is found by its key.
+    same = [table.c[name] == sa.any_(postgresql.array([given.c[name]])) for name in keys]
+    return sa.update(table).where(*same).values({name: given.c[name] for name in names if name not in keys})
 
 
 def clock_of(tables: JobTables) -> sa.Label[int]:
