@@ -11,7 +11,7 @@ ARGS ?=
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo demo-jobs deck test test-ci test-full fuzz mutate simulate soak bytecode
-.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean always
+.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick docs docs-update screens dist clean always
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -89,11 +89,7 @@ bench: $(VENV)/bench.stamp
 	@$(BIN)/python -m benches $(ARGS)
 
 bench-quick: $(VENV)/bench.stamp
-	@$(BIN)/python -m benches --quick $(or $(ARGS),import memory rabbitmq ordered)
-
-# The rest of the field, ten minutes; once for a release of one of them.
-bench-peers: $(VENV)/peers.stamp
-	@$(BIN)/python -m benches peers $(ARGS)
+	@$(BIN)/python -m benches --quick $(or $(ARGS),backlogs enqueues steps)
 
 docs: $(VENV)/dev.stamp
 	$(BIN)/python -m docs.website
@@ -140,10 +136,6 @@ $(VENV)/dev.stamp: pyproject.toml $(VENV)/python.stamp
 $(VENV)/bench.stamp: pyproject.toml $(VENV)/python.stamp
 	$(PIP) --editable '.[all]' --group bench
 	$(PIP) --no-deps 'arq>=0.28,<0.29'
-	@touch $@
-
-$(VENV)/peers.stamp: pyproject.toml $(VENV)/python.stamp
-	$(PIP) --editable '.[all]' --group bench-peers
 	@touch $@
 
 $(VENV)/release.stamp: pyproject.toml $(VENV)/python.stamp

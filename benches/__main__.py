@@ -2,112 +2,32 @@
 
 import argparse
 import os
-import sqlite3
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
-from msgspec.structs import replace
-
-from benches import (
-    avro,
-    aws,
-    backup,
-    c_client,
-    children,
-    costs,
-    databases,
-    deck,
-    distant,
-    django,
-    drivers,
-    explain,
-    group_rates,
-    groups,
-    growth,
-    imports,
-    interfaces,
-    jobs,
-    kafka,
-    memory,
-    million,
-    operating,
-    ordered,
-    others,
-    outbox,
-    page,
-    patterns,
-    peers,
-    rabbitmq,
-    redis,
-    releases,
-    retries,
-    service,
-    steps,
-    streams,
-    telemetry,
-    waiting,
-)
+from benches import backup, children, distant, growth, jobs, parts, waiting
+from benches.databases import POSTGRESQL, Places
 from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
 from benches.running import Task
 from benches.targets import Target
-from tests.released import unpack
-from tests.services import CannotBeHad, Kafka, MariaDB, PostgreSQL, RabbitMQ, RedisServer
-from tests.stored import LAST_RELEASE, RELEASES
-from tests.support.pooler import pooler_of
+from tests.services import CannotBeHad, Kafka, PostgreSQL, RabbitMQ, RedisServer
 from tests.versions.install import CannotInstall, install_program
 from tests.versions.sets import NEWEST, Program
 
 HERE = Path(__file__).parent
 type Suite = Callable[[int, bool, str], Results]
 """Arguments: number of rounds, whether to measure quickly, and a text that the names of the measures must contain."""
-SUITES = (
-    "import",
-    "memory",
-    "rabbitmq",
-    "redis",
-    "databases",
-    "others",
-    "ordered",
-    "retries",
-    "patterns",
-    "outbox",
-    "service",
-    "distant",
-    "costs",
-    "telemetry",
-)
-ASKED_FOR = (
-    "avro",
-    "aws",
-    "backup",
-    "kafka",
-    "jobs",
-    "groups",
-    "group_rates",
-    "steps",
-    "waiting",
-    "children",
-    "django",
-    "drivers",
-    "million",
-    "operating",
-    "deck",
-    "explain",
-    "peers",
-    "streams",
-    "releases",
-    "growth",
-    "interfaces",
-)
-"""Suites that take long or need more packages. They run only if they are named."""
-INCLUDED = {"jobs": ("django", "drivers")}
-"""Suites that also run when another is named."""
+GROUPS = {
+    "goals": ("distant-rabbitmq", "distant-postgresql", "backlogs", "tenants", "enqueues", "steps", "sagas"),
+    "distant": ("distant-rabbitmq", "distant-postgresql", "distant-backlog"),
+    "parts": ("rabbitmq", "kafka", "redis", "django"),
+}
+"""Names for several suites. Each suite runs and is published on its own."""
 NEWEST_SERVERS = (
     *(each for each in NEWEST.servers if each.name in ("RabbitMQ", "PostgreSQL")),
     Program("Redis", "8", ("redis-server",), "ACEMQ_REDIS_BIN"),
@@ -117,12 +37,10 @@ NEWEST_SERVERS = (
 def main(arguments: Sequence[str] | None = None) -> int:
     parser = _parser()
     options = parser.parse_args(arguments)
-    if unknown := set(options.suites) - {*SUITES, *ASKED_FOR}:
-        parser.error(f"unknown suite {min(unknown)!r}; known: {', '.join((*SUITES, *ASKED_FOR))}")
+    if unknown := set(options.suites) - {*GROUPS, *RUN}:
+        parser.error(f"unknown suite {min(unknown)!r}; known: {', '.join((*GROUPS, *RUN))}")
     if options.rounds is not None and options.rounds < 1:
         parser.error(f"--rounds {options.rounds} measures nothing; give 1 or more")
-    if options.released and options.suites != ["growth"]:
-        parser.error("--released is only for the suite growth; the suite releases compares times with the last release")
     if options.newest:
         try:
             os.environ.update({each.variable: str(install_program(each)) for each in NEWEST_SERVERS})
@@ -130,15 +48,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
             parser.error(str(reason))
     rounds = options.rounds or (1 if options.quick else ENOUGH)
     # Only full runs are published. A quick one must not overwrite their results.
-    is_look = options.quick or options.only or options.released or rounds < ENOUGH
+    is_look = options.quick or options.only or rounds < ENOUGH
     folder = options.into or HERE / ("scratch" if is_look else "results")
     missed = False
-    named = (each for suite in options.suites or SUITES for each in (suite, *INCLUDED.get(suite, ())))
+    named = (each for name in options.suites or ["goals"] for each in GROUPS.get(name, [name]))
     for suite in dict.fromkeys(named):
         began = time.monotonic()
         _say(f"{suite}: {rounds} rounds")
         try:
-            results = (_growth_of_release if options.released else RUN[suite])(rounds, options.quick, options.only)
+            results = RUN[suite](rounds, options.quick, options.only)
         except (CannotBeHad, RuntimeError, TimeoutError) as reason:  # the other suites still run
             _say(f"{suite}: not measured, {reason}")
             missed = True
@@ -148,8 +66,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
             missed = True
             continue
         path = write(results, folder)
-        if suite == "growth":
-            print(f"\n{page.growth_table(results)}")
         print(
             f"\n{suite}, {rounds} rounds in {time.monotonic() - began:.0f} s\n{summary(results)}\n-> {_shown(path)}\n"
         )
@@ -159,12 +75,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benches", description="Measure acemq and comparable libraries.")
-    parser.add_argument(
-        "suites", nargs="*", metavar="suite", help=f"of {', '.join(SUITES)}, all by default; or {', '.join(ASKED_FOR)}"
-    )
-    parser.add_argument(
-        "--quick", action="store_true", help="few messages and one round: takes two minutes, judges no target"
-    )
+    parser.add_argument("suites", nargs="*", metavar="suite", help=f"of {', '.join((*GROUPS, *RUN))}; default: goals")
+    parser.add_argument("--quick", action="store_true", help="few messages and one round; not published")
     parser.add_argument(
         "--only", default="", metavar="TEXT", help="only measures with this in their names; not published"
     )
@@ -172,137 +84,48 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--newest", action="store_true", help="install the newest RabbitMQ, PostgreSQL and Redis with micromamba"
     )
-    parser.add_argument(
-        "--released", action="store_true", help=f"growth: measure release {LAST_RELEASE} instead; not published"
-    )
     parser.add_argument("--into", type=Path, help="folder for the results")
     parser.add_argument("--check", action="store_true", help="exit with code 1 if a target is not met")
     return parser
 
 
-def _rabbitmq(rounds: int, quick: bool, only: str) -> Results:
-    left_out: dict[str, str] = {}
-    with tempfile.TemporaryDirectory(prefix="acemq-") as folder:
-        try:
-            c = c_client.build(Path(folder))
-        except c_client.CannotBeBuilt as reason:
-            _say(f"rabbitmq: no client in C, {reason}")
-            c, left_out = None, dict.fromkeys((rabbitmq.C, rabbitmq.C_BY_50), str(reason))
-        with RabbitMQ.obtain() as server:
-            broker, pid = f"RabbitMQ {server.ctl('version').strip()}", getattr(server, "pid", 0)
-            runs = _runs(rabbitmq.measures(server.url, quick=quick, c=c, broker_pid=pid), rounds, only)
-    targets = _of(rabbitmq.TARGETS, only)
-    return conclude("rabbitmq", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=left_out)
-
-
-def _redis(rounds: int, quick: bool, only: str) -> Results:
-    # A rewrite of the append-only file would take a processor from the candidate that happens to run.
-    with (
-        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as server,
-        RedisServer.obtain(appendonly="no") as backlogs,
-    ):
-        broker = "Redis " + server.info("server")["redis_version"]
-        runs = _runs(redis.measures(server, backlogs, quick=quick), rounds, only)
-    return conclude("redis", _of(redis.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _aws(rounds: int, quick: bool, only: str) -> Results:
-    runs = _runs(aws.measures(quick=quick), rounds, only)
-    return conclude("aws", _of(aws.TARGETS, only), runs, rounds=rounds, quick=quick, broker="a stub of SQS")
-
-
-def _kafka(rounds: int, quick: bool, only: str) -> Results:
-    with Kafka.obtain(is_optimized=True) as server:
-        runs = _runs(kafka.measures(server.url, quick=quick), rounds, only)
-    return conclude(
-        "kafka", _of(kafka.TARGETS, only), runs, rounds=rounds, quick=quick, broker=f"Kafka {server.version}"
-    )
-
-
-def _outbox(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database, tempfile.TemporaryDirectory() as folder:
-        broker = f"{_versions_of(server, database)}, SQLite {sqlite3.sqlite_version}"
-        databases = {
-            outbox.POSTGRESQL: database.url.replace("postgresql:", "postgresql+asyncpg:"),
-            outbox.SQLITE: f"sqlite+aiosqlite:///{folder}/bench.db",
-        }
-        runs = _runs(outbox.measures(server.url, databases, quick=quick), rounds, only)
-    return conclude("outbox", _of(outbox.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _service(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="300") as database:
-        with service.measures(_processes_of(server, database), database.create_database, quick=quick) as measures:
-            runs = _runs(measures, rounds, only)
-        broker = _versions_of(server, database)
-    return conclude("service", _of(service.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _distant(rounds: int, quick: bool, only: str) -> Results:
+def _distant_on_rabbitmq(
+    suite: str,
+    measures: Callable[[distant.Services], Sequence[BurstMeasure]],
+    targets: Sequence[Target],
+    rounds: int,
+    quick: bool,
+    only: str,
+) -> Results:
     with RabbitMQ.obtain() as server, PostgreSQL.obtain(max_connections="800") as database:
-        with distant.measures(_processes_of(server, database), database, quick=quick) as measures:
-            runs = distant.with_faster_faststream(_runs(measures, rounds, only))
-        broker = _versions_of(server, database)
-    return conclude("distant", _of(distant.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+        with distant.services(_processes_of(server, database), database, quick=quick) as services:
+            runs = distant.with_faster_faststream(_runs(measures(services), rounds, only))
+        broker = f"{_version_of(server)}, {_version_of(database)}"
+    return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _interfaces(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database:
-        places = databases.Places({databases.POSTGRESQL: database}, Path())
-        runs = _runs(interfaces.measures(server.url, places, quick=quick), rounds, only)
-        broker = _versions_of(server, database)
-    return conclude("interfaces", _of(interfaces.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+def _distant_on_postgresql(rounds: int, quick: bool, only: str) -> Results:
+    with PostgreSQL.obtain(max_connections="800") as database:
+        servers = Task(job="", database_pid=getattr(database, "pid", 0))
+        with distant.services(servers, database, quick=quick) as services:
+            runs = _runs(services.on_postgresql(), rounds, only)
+        broker = _version_of(database)
+    targets = _of(distant.ON_POSTGRESQL, only)
+    return conclude("distant-postgresql", targets, runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _backup(rounds: int, quick: bool, only: str) -> Results:
-    with PostgreSQL.obtain(**backup.SETTINGS) as database:
-        with MariaDB.obtain() as mariadb:
-            servers = {databases.POSTGRESQL: database, databases.MARIADB: mariadb}
-            pids = {name: getattr(each, "pid", 0) for name, each in servers.items()}
-            runs = _runs(backup.quiet_measures(databases.Places(servers, Path()), pids, quick=quick), rounds, only)
-            version = mariadb.execute("SELECT VERSION()").strip().partition("-")[0]
-        # These clients stay between their bursts, and would disturb the quiet ones.
-        with RabbitMQ.obtain() as server:
-            processes = _processes_of(server, database)
-            with backup.service_measures(processes, database.create_database, quick=quick) as measures:
-                runs += _runs(measures, rounds, only)
-            broker = f"{_versions_of(server, database)}, MariaDB {version}"
-    return conclude("backup", _of(backup.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _processes_of(server: RabbitMQ, database: PostgreSQL) -> Task:
-    return Task(job="", url=server.url, broker_pid=getattr(server, "pid", 0), database_pid=getattr(database, "pid", 0))
-
-
-def _versions_of(server: RabbitMQ, database: PostgreSQL) -> str:
-    return f"RabbitMQ {server.ctl('version').strip()}, PostgreSQL {database.execute('SHOW server_version').split()[0]}"
-
-
-def _releases(rounds: int, quick: bool, only: str) -> Results:
-    with RabbitMQ.obtain() as server, releases.measures(server.url, quick=quick) as measures:
-        broker = f"RabbitMQ {server.ctl('version').strip()}, SQLite {sqlite3.sqlite_version}"
-        runs = _runs(measures, rounds, only)
-    return conclude("releases", _of(releases.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _growth(rounds: int, quick: bool, only: str, release: str = "") -> Results:
-    cases = [case for case in growth.CASES if only in case.measure]
-    runs, broker = growth.measure(cases, _say, quick=quick, release=release)
-    return conclude("growth", _of(growth.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
-
-
-def _growth_of_release(rounds: int, quick: bool, only: str) -> Results:
-    with tempfile.TemporaryDirectory(prefix="acemq-") as folder:
-        return replace(_growth(rounds, quick, only, str(unpack(Path(folder)))), commit=RELEASES[LAST_RELEASE])
-
-
-def _jobs(rounds: int, quick: bool, only: str) -> Results:
-    with PostgreSQL.obtain() as server, tempfile.TemporaryDirectory(prefix="acemq-") as folder:
-        broker = f"PostgreSQL {server.execute('SHOW server_version').split()[0]}, SQLite {sqlite3.sqlite_version}"
-        places = databases.Places({databases.POSTGRESQL: server}, Path(folder))
-        runs = _runs(jobs.measures(places, quick=quick), rounds, only)
-    targets = _of(jobs.TARGETS, only)
-    return conclude("jobs", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=jobs.left_out())
+def _on_postgresql(
+    suite: str,
+    measures: Callable[..., Sequence[Measure]],
+    targets: Sequence[Target],
+    rounds: int,
+    quick: bool,
+    only: str,
+) -> Results:
+    with PostgreSQL.obtain() as server:
+        runs = _runs(measures(Places({POSTGRESQL: server}, Path()), quick=quick), rounds, only)
+        broker = _version_of(server)
+    return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _on_job_stores(
@@ -315,123 +138,79 @@ def _on_job_stores(
 ) -> Results:
     with (
         PostgreSQL.obtain() as server,
-        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as in_redis,
+        # A rewrite of the append-only file would take a processor from the candidate that happens to run.
+        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as redis,
         tempfile.TemporaryDirectory(prefix="acemq-") as folder,
     ):
-        version = server.execute("SHOW server_version").split()[0]
-        broker = f"PostgreSQL {version}, Redis {in_redis.info('server')['redis_version']}"
-        places = databases.Places({databases.POSTGRESQL: server}, Path(folder))
-        runs = _runs(measures(places, in_redis, quick=quick), rounds, only)
+        runs = _runs(measures(Places({POSTGRESQL: server}, Path(folder)), redis, quick=quick), rounds, only)
+        broker = f"{_version_of(server)}, {_version_of(redis)}"
     return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _django(rounds: int, quick: bool, only: str) -> Results:
-    with (
-        PostgreSQL.obtain() as server,
-        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as of_celery,
-        tempfile.TemporaryDirectory(prefix="acemq-") as folder,
-    ):
-        version = server.execute("SHOW server_version").split()[0]
-        broker = f"PostgreSQL {version}, Redis {of_celery.info('server')['redis_version']}"
-        places = databases.Places({databases.POSTGRESQL: server}, Path(folder))
-        runs = _runs(django.measures(places, of_celery.url, quick=quick), rounds, only)
-    targets = _of(django.TARGETS, only)
-    return conclude("django", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=django.left_out())
+def _rabbitmq(rounds: int, quick: bool, only: str) -> Results:
+    with RabbitMQ.obtain() as server:
+        runs = _runs(parts.on_rabbitmq(server.url, quick=quick), rounds, only)
+        broker = _version_of(server)
+    return conclude("rabbitmq", _of(parts.ON_RABBITMQ, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _drivers(rounds: int, quick: bool, only: str) -> Results:
-    with (
-        PostgreSQL.obtain(max_connections="300") as postgresql,
-        MariaDB.obtain() as mariadb,
-        contextmanager(pooler_of)(postgresql.url) as pooled,
-    ):
-        places = databases.Places({databases.POSTGRESQL: postgresql, databases.MARIADB: mariadb}, Path())
-        with drivers.measures(places, pooled.partition("/")[0], quick=quick) as measures:
-            runs = _runs(measures, rounds, only)
-        broker = _versions_of_databases(postgresql, mariadb)
-    targets = _of(drivers.TARGETS, only)
-    return conclude("drivers", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=drivers.left_out())
+def _kafka(rounds: int, quick: bool, only: str) -> Results:
+    with Kafka.obtain(is_optimized=True) as server:
+        runs = _runs(parts.on_kafka(server.url, quick=quick), rounds, only)
+        broker = f"Kafka {server.version}"
+    return conclude("kafka", _of(parts.ON_KAFKA, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _versions_of_databases(postgresql: PostgreSQL, mariadb: MariaDB) -> str:
-    of_mariadb = mariadb.execute("SELECT VERSION()").strip().partition("-")[0]
-    return f"PostgreSQL {postgresql.execute('SHOW server_version').split()[0]}, MariaDB {of_mariadb}"
-
-
-def _on_databases(
-    suite: str,
-    measures: Callable[..., Sequence[Measure]],
-    targets: Sequence[Target],
-    left_out: Mapping[str, str] | None = None,
-) -> Suite:
-    def run(rounds: int, quick: bool, only: str) -> Results:
-        with (
-            PostgreSQL.obtain() as postgresql,
-            MariaDB.obtain() as mariadb,
-            tempfile.TemporaryDirectory(prefix="acemq-") as folder,
-        ):
-            servers = {databases.POSTGRESQL: postgresql, databases.MARIADB: mariadb}
-            broker = f"{_versions_of_databases(postgresql, mariadb)}, SQLite {sqlite3.sqlite_version}"
-            runs = _runs(measures(databases.Places(servers, Path(folder)), quick=quick), rounds, only)
-        return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker, left_out=left_out)
-
-    return run
-
-
-def _on_broker(suite: str, measures: Callable[..., Sequence[Measure]], targets: Sequence[Target]) -> Suite:
-    def run(rounds: int, quick: bool, only: str) -> Results:
+def _backup(rounds: int, quick: bool, only: str) -> Results:
+    with PostgreSQL.obtain(**backup.SETTINGS) as database:
+        runs = _runs(backup.quiet_measures(Places({POSTGRESQL: database}, Path()), quick=quick), rounds, only)
+        # These clients stay between their bursts, and would disturb the quiet ones.
         with RabbitMQ.obtain() as server:
-            broker = f"RabbitMQ {server.ctl('version').strip()}"
-            runs = _runs(measures(server.url, quick=quick), rounds, only)
-        return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
+            processes = _processes_of(server, database)
+            with backup.service_measures(processes, database.create_database, quick=quick) as measures:
+                runs += _runs(measures, rounds, only)
+            broker = f"{_version_of(server)}, {_version_of(database)}"
+    return conclude("backup", _of(backup.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
-    return run
+
+def _growth(rounds: int, quick: bool, only: str) -> Results:
+    runs, broker = growth.measure([case for case in growth.CASES if only in case.measure], _say, quick=quick)
+    return conclude("growth", (), runs, rounds=rounds, quick=quick, broker=broker)
 
 
-def _in_process(suite: str, measures: Callable[..., Sequence[Measure]], targets: Sequence[Target]) -> Suite:
-    def run(rounds: int, quick: bool, only: str) -> Results:
-        runs = _runs(measures(quick=quick), rounds, only)
-        return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick)
+def _processes_of(server: RabbitMQ, database: PostgreSQL) -> Task:
+    return Task(job="", url=server.url, broker_pid=getattr(server, "pid", 0), database_pid=getattr(database, "pid", 0))
 
-    return run
+
+def _version_of(server: RabbitMQ | PostgreSQL | RedisServer) -> str:
+    if isinstance(server, RabbitMQ):
+        return f"RabbitMQ {server.ctl('version').strip()}"
+    if isinstance(server, PostgreSQL):
+        return f"PostgreSQL {server.execute('SHOW server_version').split()[0]}"
+    return f"Redis {server.info('server')['redis_version']}"
 
 
 RUN: dict[str, Suite] = {
+    "distant-rabbitmq": partial(
+        _distant_on_rabbitmq, "distant-rabbitmq", distant.Services.on_rabbitmq, distant.ON_RABBITMQ
+    ),
+    "distant-postgresql": _distant_on_postgresql,
+    "distant-backlog": partial(
+        _distant_on_rabbitmq, "distant-backlog", distant.Services.on_a_backlog, distant.ON_A_BACKLOG
+    ),
+    "backlogs": partial(_on_postgresql, "backlogs", jobs.backlogs, jobs.OF_BACKLOGS),
+    "tenants": partial(_on_postgresql, "tenants", jobs.tenants, jobs.OF_TENANTS),
+    "enqueues": partial(_on_postgresql, "enqueues", jobs.enqueues, jobs.OF_ENQUEUES),
+    "steps": partial(_on_postgresql, "steps", jobs.steps, jobs.OF_STEPS),
+    "sagas": partial(_on_postgresql, "sagas", jobs.sagas, jobs.OF_SAGAS),
     "rabbitmq": _rabbitmq,
-    "redis": _redis,
-    "aws": _aws,
     "kafka": _kafka,
-    "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
-    "jobs": _jobs,
-    "groups": partial(_on_job_stores, "groups", groups.measures, groups.TARGETS),
-    "group_rates": partial(_on_job_stores, "group_rates", group_rates.measures, group_rates.TARGETS),
-    "steps": partial(_on_job_stores, "steps", steps.measures, steps.TARGETS),
+    "redis": partial(_on_job_stores, "redis", parts.on_redis, parts.ON_REDIS),
+    "django": partial(_on_job_stores, "django", parts.in_django, parts.IN_DJANGO),
+    "backup": _backup,
+    "growth": _growth,
     "waiting": partial(_on_job_stores, "waiting", waiting.measures, waiting.TARGETS),
     "children": partial(_on_job_stores, "children", children.measures, children.TARGETS),
-    "django": _django,
-    "drivers": _drivers,
-    "operating": _on_databases("operating", operating.measures, operating.TARGETS),
-    "deck": _on_databases("deck", deck.measures, deck.TARGETS),
-    "explain": _on_databases("explain", explain.measures, explain.TARGETS),
-    "others": _on_databases("others", others.measures, others.TARGETS),
-    "memory": _in_process("memory", memory.measures, memory.TARGETS),
-    "avro": _in_process("avro", avro.measures, avro.TARGETS),
-    "telemetry": _in_process("telemetry", telemetry.measures, telemetry.TARGETS),
-    "import": _in_process("import", imports.measures, imports.TARGETS),
-    "patterns": _on_broker("patterns", patterns.measures, patterns.TARGETS),
-    "outbox": _outbox,
-    "service": _service,
-    "distant": _distant,
-    "interfaces": _interfaces,
-    "backup": _backup,
-    "releases": _releases,
-    "growth": _growth,
-    "costs": _on_broker("costs", costs.measures, costs.TARGETS),
-    "ordered": _on_broker("ordered", ordered.measures, ordered.TARGETS),
-    "retries": _on_broker("retries", retries.measures, retries.TARGETS),
-    "streams": _on_broker("streams", streams.measures, streams.TARGETS),
-    "peers": _on_broker("peers", peers.measures, peers.TARGETS),
-    "million": _on_broker("million", million.measures, million.TARGETS),
 }
 
 

@@ -31,8 +31,6 @@ class Burst(msgspec.Struct, frozen=True, kw_only=True):
     database_cpu: float = 0
     broker_cpu: float = 0
     latencies: tuple[float, ...] = ()
-    round_trips: float = 0
-    """For each message, if the task is counted."""
 
 
 def figures_of(bursts: Sequence[Burst]) -> Figures:
@@ -60,21 +58,21 @@ class ResidentClient:
         self._is_frozen_when_idle = is_frozen_when_idle
         self._process: subprocess.Popen[bytes] | None = None
 
-    def burst(self, count: int, rate: float = 0, **more: int | str) -> Burst:
-        """Let it work on `count` messages. With `rate`, it sends that many a second. `more` changes its task."""
+    def burst(self, count: int, rate: float = 0) -> Burst:
+        """Let it work on `count` messages. With `rate`, it sends that many a second."""
         if self._process is None:
             command = python_client(self._module, self._task)
             self._process = subprocess.Popen(
                 command, bufsize=0, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE
             )
-            self.burst(count, **more)  # This opens the connections, and fills the caches of statements and plans.
+            self.burst(count)  # This opens the connections, and fills the caches of statements and plans.
         process = self._process
         assert process.stdin is not None
         assert process.stdout is not None
         process.send_signal(signal.SIGCONT)
         with suppress(BrokenPipeError):  # The end of its output is reported below.
             process.stdin.write(
-                msgspec.json.encode(msgspec.structs.replace(self._task, count=count, rate=rate, **more)) + b"\n"
+                msgspec.json.encode(msgspec.structs.replace(self._task, count=count, rate=rate)) + b"\n"
             )
         patience = self._task.limit + _START_SECONDS
         if not select.select([process.stdout], [], [], patience)[0]:

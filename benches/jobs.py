@@ -1,4 +1,4 @@
-"""Durable jobs: acemq beside pgqueuer, procrastinate and DBOS on one PostgreSQL, and beside itself on SQLite."""
+"""Durable jobs on PostgreSQL: backlogs beside pgqueuer, the round trips of an enqueue, and workflows beside DBOS."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -6,79 +6,57 @@ from importlib.util import find_spec
 
 from msgspec.structs import replace
 
-from benches.databases import POSTGRESQL, SQLITE, Places, run_on
+from benches.databases import POSTGRESQL, Places, run_on
 from benches.rounds import Measure
 from benches.running import Figures, Task, python_client, run_client
 from benches.targets import Target
 from tests.services import RedisServer
 
-OURS, PGQUEUER, PROCRASTINATE, DBOS = "acemq", "pgqueuer", "procrastinate", "DBOS"
-BY_HAND, NOTIFY = "single INSERTs", "bare NOTIFY"
-ON_SQLITE, REDIS = "acemq on SQLite", "Redis"
-OLD_SNAPSHOT, BURST = "acemq beside an old transaction", "acemq after a burst into empty tables"
-TEN_TASKS = "acemq with ten tasks"
-FEW_ROWS, MANY_ROWS = "1,000 of each", "1,000,000 waiting and 1,000,000 archived"
+OURS, DBOS, REDIS = "acemq", "DBOS", "Redis"
+ONE_TASK, TEN_TASKS, PGQUEUER = "acemq with one task", "acemq with ten tasks", "pgqueuer with ten entrypoints"
+ONE_IN_GROUPS, TEN_IN_GROUPS = "one task in 1,000 groups", "ten tasks in 1,000 groups"
+WITHOUT_RATE, WITH_RATE = "without group_rate", "with group_rate"
 
-BEHIND_LOCK, AFTER_JOB = "100,000 behind one lock", "100,000 waiting for another job"
-NONE_BLOCKED, FETCH_BLOCKED = "no blocked jobs", "fetch 10 jobs beside blocked ones"
-
-MANY, TEN = "work off a backlog, 200 at once", "work off a backlog, 10 at once"
-ENQUEUE, BATCHES = "enqueue one by one, 64 callers", "enqueue in batches of 100"
-WAKING, FETCH, IDLE = "from the enqueue to the handler", "fetch 10 jobs", "idle worker"
+BACKLOG, BELOW = "a backlog of jobs, 200 at once", "a backlog of jobs of 1,000 tenants below their rate"
+ENQUEUE = "round trips of an enqueue"
+EMPTY, ONCE = "empty steps of a lone workflow", "steps that insert a row in their transaction"
 SAGAS = "sagas of three steps, 200 at once"
-HARNESS = "a day of a schedule per minute in JobsHarness"
 
-_FEW_ROUNDS = 2
-"""For the measures without a goal."""
-_MODULES = {PGQUEUER: "pgqueuer", PROCRASTINATE: "procrastinate", DBOS: "dbos"}
-
-TARGETS: Sequence[Target] = (
-    Target(name=f"{MANY}, of {PGQUEUER}", measure=MANY, ours=OURS, peer=PGQUEUER, at_least=1.2),
-    *(
-        Target(name=f"{measure}, of {peer}", measure=measure, ours=OURS, peer=peer)
-        for measure, peer in (
-            (MANY, PROCRASTINATE),
-            (MANY, DBOS),
-            (SAGAS, DBOS),
-            (TEN, PGQUEUER),
-            (TEN, PROCRASTINATE),
-            (ENQUEUE, BY_HAND),
-            (BATCHES, PGQUEUER),
-        )
-    ),
-    *(
-        Target(name=f"{MANY}, {ours}, of {OURS}", measure=MANY, ours=ours, peer=OURS)
-        for ours in (ON_SQLITE, OLD_SNAPSHOT, BURST, TEN_TASKS)
-    ),
-    *(
-        Target(
-            name=f"{FETCH}, p50 with {ours}, of {NONE_BLOCKED}",
-            measure=FETCH_BLOCKED,
-            ours=ours,
-            peer=NONE_BLOCKED,
-            figure="p50_ms",
-        )
-        for ours in (BEHIND_LOCK, AFTER_JOB)
-    ),
-    Target(name=f"{HARNESS}, ms", measure=HARNESS, ours=OURS, figure="ms"),
-    Target(name=f"{IDLE}, queries a second", measure=IDLE, ours=OURS, figure="queries"),
-    Target(name=f"{WAKING}, p50, of {NOTIFY}", measure=WAKING, ours=OURS, peer=NOTIFY, figure="p50_ms"),
+BESIDE_PGQUEUER = Target(
+    name="Jobs of ten tasks on PostgreSQL", measure=BACKLOG, ours=TEN_TASKS, peer=PGQUEUER, at_least=1.2
+)
+BELOW_THEIR_RATE = Target(
+    name="Jobs of 1,000 tenants below their rate", measure=BELOW, ours=WITH_RATE, peer=WITHOUT_RATE, at_least=0.35
+)
+OF_BACKLOGS = (
+    BESIDE_PGQUEUER,
+    replace(BESIDE_PGQUEUER, peer=ONE_TASK, at_least=0.9),
     Target(
-        name=f"{FETCH}, p99 with {MANY_ROWS}, of {FEW_ROWS}",
-        measure=FETCH,
-        ours=MANY_ROWS,
-        peer=FEW_ROWS,
-        figure="p99_ms",
+        name="Jobs of ten tasks in 1,000 groups", measure=BACKLOG, ours=TEN_IN_GROUPS, peer=ONE_IN_GROUPS, at_least=0.9
     ),
 )
+OF_TENANTS = (BELOW_THEIR_RATE,)
+OF_ENQUEUES = tuple(
+    Target(name=f"Round trips of an enqueue {kind}", measure=ENQUEUE, ours=OURS, figure=figure, at_most=most)
+    for kind, figure, most in (
+        ("with a lock", "lock", 2),
+        ("with a dedupe key", "dedupe", 1),
+        ("with a lock, in the caller's transaction", "lock_in_transaction", 1),
+        ("with a dedupe key, in the caller's transaction", "dedupe_in_transaction", 1),
+    )
+)
+OF_STEPS = (
+    Target(name="Steps with `once`", measure=ONCE, ours=OURS, peer=DBOS, at_least=1.6),
+    Target(name="Empty steps of a lone workflow", measure=EMPTY, ours=OURS, peer=DBOS, at_least=1.4),
+)
+OF_SAGAS = (Target(name="Sagas, 200 at once", measure=SAGAS, ours=OURS, peer=DBOS, at_least=5),)
+
+_WORK = Task(job="work", queue="bench", prefetch=200, limit=10)
 
 
 def left_out() -> dict[str, str]:
-    return {
-        peer: "it is not installed; the extra bench has it"
-        for peer, module in _MODULES.items()
-        if find_spec(module) is None
-    }
+    modules = {PGQUEUER: "pgqueuer", DBOS: "dbos"}
+    return {peer: "the group bench is not installed" for peer, module in modules.items() if find_spec(module) is None}
 
 
 def run_on_store(places: Places, redis: RedisServer, client: str, store: str, task: Task) -> Figures:
@@ -91,77 +69,49 @@ def run_on_store(places: Places, redis: RedisServer, client: str, store: str, ta
         redis.execute("FLUSHALL")
 
 
-def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
-    missing = left_out()
+def backlogs(places: Places, *, quick: bool = False) -> Sequence[Measure]:
+    one = replace(_WORK, count=2_000 if quick else 30_000)
+    ten = replace(one, tasks=10)
+    candidates = {
+        ONE_TASK: _run(places, "acemq_jobs", one),
+        TEN_TASKS: _run(places, "acemq_jobs", ten),
+        PGQUEUER: _run(places, "pgqueuer_jobs", ten),
+        ONE_IN_GROUPS: _run(places, "acemq_jobs", replace(one, keys=1_000)),
+        TEN_IN_GROUPS: _run(places, "acemq_jobs", replace(ten, keys=1_000)),
+    }
+    return (Measure(name=BACKLOG, candidates=candidates),)
 
-    def some(few: int, many: int) -> int:
-        return few if quick else many
 
-    base = Task(job="work", queue="bench", limit=4 if quick else 10)
-    many = replace(base, count=some(10_000, 30_000), prefetch=200)
-    ten = replace(base, count=some(3_000, 5_000), prefetch=10)
-    one_by_one = replace(base, job="enqueue", count=some(5_000, 10_000), window=64)
-    batches = replace(base, job="enqueue", count=some(10_000, 30_000), batch=100)
-    waking = replace(base, job="wake", count=50)
-    fetching = replace(base, job="fetch", count=some(200, 1_000), limit=300)
-    idling = replace(base, job="idle", limit=some(5, 30))
+def tenants(places: Places, *, quick: bool = False) -> Sequence[Measure]:
+    task = replace(_WORK, job="below", count=2_000 if quick else 8_000, keys=1_000)
+    candidates = {
+        WITHOUT_RATE: _run(places, "acemq_jobs", task),
+        WITH_RATE: _run(places, "acemq_jobs", replace(task, promises=("group_rate",))),
+    }
+    return (Measure(name=BELOW, candidates=candidates),)
 
-    def run(client: str, task: Task, database: str = POSTGRESQL) -> Callable[[], Figures]:
-        return partial(run_on, places, database, client, task)
 
-    def beside(task: Task, *peers: str) -> dict[str, Callable[[], Figures]]:
-        found = {OURS: run("acemq_jobs", task)}
-        for peer in peers:
-            if peer not in missing:
-                count = task.count if peer == PGQUEUER else some(500, 1_000)  # the others are much slower
-                found[peer] = run(f"{_MODULES[peer]}_jobs", replace(task, count=count))
-        return found
+def enqueues(places: Places, *, quick: bool = False) -> Sequence[Measure]:
+    task = Task(job="count", queue="bench", count=3 if quick else 5, is_counted=True)
+    return (Measure(name=ENQUEUE, candidates={OURS: _run(places, "acemq_enqueues", task)}),)
 
-    return (
-        Measure(
-            name=MANY,
-            candidates=beside(many, PGQUEUER, PROCRASTINATE, DBOS)
-            | {
-                OLD_SNAPSHOT: run("acemq_jobs", replace(many, job="old_snapshot")),
-                BURST: run("acemq_jobs", replace(many, job="burst")),
-                TEN_TASKS: run("acemq_jobs", replace(many, job="ten_tasks")),
-                ON_SQLITE: run("acemq_jobs", many, SQLITE),
-            },
-        ),
-        Measure(
-            name=SAGAS,
-            candidates=beside(replace(many, job="sagas", count=some(3_000, 10_000)), DBOS),
-            most_rounds=_FEW_ROUNDS,
-        ),
-        Measure(name=TEN, candidates=beside(ten, PGQUEUER, PROCRASTINATE), most_rounds=_FEW_ROUNDS),
-        Measure(
-            name=ENQUEUE,
-            candidates=beside(one_by_one) | {BY_HAND: run("raw_sql", replace(one_by_one, job="insert"))},
-            most_rounds=_FEW_ROUNDS,
-        ),
-        Measure(name=BATCHES, candidates=beside(batches, PGQUEUER), most_rounds=_FEW_ROUNDS),
-        Measure(
-            name=WAKING,
-            candidates=beside(waking) | {NOTIFY: run("raw_sql", replace(waking, job="notify"))},
-            most_rounds=_FEW_ROUNDS,
-        ),
-        Measure(
-            name=FETCH,
-            candidates={
-                FEW_ROWS: run("acemq_jobs", replace(fetching, waiting=1_000)),
-                MANY_ROWS: run("acemq_jobs", replace(fetching, waiting=some(100_000, 1_000_000))),
-            },
-            most_rounds=1,
-        ),
-        Measure(
-            name=FETCH_BLOCKED,
-            candidates={
-                NONE_BLOCKED: run("acemq_jobs", replace(fetching, job="fetch_by_lock", waiting=0)),
-                BEHIND_LOCK: run("acemq_jobs", replace(fetching, job="fetch_by_lock", waiting=100_000)),
-                AFTER_JOB: run("acemq_jobs", replace(fetching, job="fetch_by_dependants", waiting=100_000)),
-            },
-            most_rounds=3,
-        ),
-        Measure(name=HARNESS, candidates={OURS: run("acemq_harness", replace(base, job="day"), SQLITE)}),
-        Measure(name=IDLE, candidates=beside(idling), most_rounds=1),
-    )
+
+def steps(places: Places, *, quick: bool = False) -> Sequence[Measure]:
+    def measure(name: str, job: str) -> Measure:
+        task = Task(job=job, count=100 if quick else 900, limit=60)
+        candidates = {OURS: _run(places, "acemq_steps", task), DBOS: _run(places, "dbos_jobs", task)}
+        return Measure(name=name, candidates=candidates)
+
+    return measure(EMPTY, "empty"), measure(ONCE, "once")
+
+
+def sagas(places: Places, *, quick: bool = False) -> Sequence[Measure]:
+    task = replace(_WORK, job="sagas", count=800 if quick else 3_200)
+    # DBOS gets fewer, so that its runs take about as long.
+    of_dbos = replace(task, count=task.count // 4)
+    candidates = {OURS: _run(places, "acemq_jobs", task), DBOS: _run(places, "dbos_jobs", of_dbos)}
+    return (Measure(name=SAGAS, candidates=candidates),)
+
+
+def _run(places: Places, client: str, task: Task) -> Callable[[], Figures]:
+    return partial(run_on, places, POSTGRESQL, client, task)

@@ -1,7 +1,7 @@
 """The results of a suite, which are written to `results/{suite}.json`, and their printed summary."""
 
 import platform
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
@@ -14,14 +14,12 @@ from benches.running import cpu_count, current_commit
 from benches.targets import Target, Verdict, judge
 
 PACKAGES = (
-    *("acemq", "aio-pika", "aiormq", "aiosqlite", "amqp", "asyncmy", "asyncpg", "celery", "dramatiq", "faststream"),
-    *("aiobotocore", "arq", "faststream-outbox", "Django", "django-tasks", "django-tasks-db"),
-    *("kombu", "msgspec", "opentelemetry-api", "opentelemetry-sdk", "pamqp", "pika", "procrastinate", "psycopg"),
-    *("pydantic", "SQLAlchemy", "taskiq", "taskiq-aio-pika", "uvloop", "dbos", "pgqueuer", "redis", "hiredis"),
+    *("acemq", "aio-pika", "aiokafka", "aiormq", "arq", "asyncpg", "celery", "confluent-kafka", "dbos", "Django"),
+    *("faststream", "faststream-outbox", "hiredis", "msgspec", "pgqueuer", "psycopg", "redis", "SQLAlchemy"),
 )
 """Packages whose versions are recorded."""
 
-ENOUGH = 5
+ENOUGH = 9
 """Rounds that a verdict needs."""
 
 
@@ -52,8 +50,6 @@ class Results(msgspec.Struct, frozen=True, kw_only=True):
     measures: dict[str, dict[str, dict[str, Spread]]]
     """Median and range by measure, candidate and figure."""
     runs: list[Run]
-    left_out: dict[str, str] = {}
-    """Why a candidate could not run, by its name. Targets that compare with it are not judged."""
 
 
 def conclude(
@@ -64,9 +60,7 @@ def conclude(
     rounds: int,
     quick: bool,
     broker: str | None = None,
-    left_out: Mapping[str, str] | None = None,
 ) -> Results:
-    missing = dict(left_out or {})
     return Results(
         suite=suite,
         date=datetime.now(UTC).date().isoformat(),
@@ -80,10 +74,9 @@ def conclude(
             packages=dict(_versions()),
             broker=broker,
         ),
-        verdicts=[judge(target, runs) for target in targets if missing.keys().isdisjoint((target.ours, target.peer))],
+        verdicts=[judge(target, runs) for target in targets],
         measures=_spreads(runs),
         runs=list(runs),
-        left_out=missing,
     )
 
 
@@ -125,13 +118,12 @@ def summary(results: Results) -> str:
     """Return a line for each target: its goal, the measured values, and whether it is met."""
     if not results.verdicts:
         return "nothing is promised here; the figures are in the file"
-    width = max((len(verdict.target.name) for verdict in results.verdicts), default=0)
+    width = max((len(verdict.target.label) for verdict in results.verdicts), default=0)
     lines = [f"{'':{width}} {'goal':>8} {'median':>8}  {'min–max':17}"]
     for verdict in results.verdicts:
         span = f"{shown(verdict.lowest)}–{shown(verdict.highest)}"
         target, middle = verdict.target, shown(verdict.median)
-        lines.append(f"{target.name:{width}} {target.wanted:>8} {middle:>8}  {span:17} {word(verdict)}")
-    lines.extend(f"{candidate} is left out: {why}" for candidate, why in results.left_out.items())
+        lines.append(f"{target.label:{width}} {target.wanted:>8} {middle:>8}  {span:17} {word(verdict)}")
     if results.rounds < ENOUGH:
         lines.append(f"{results.rounds} rounds only: a verdict needs {ENOUGH}")
     return "\n".join(line.rstrip() for line in lines)

@@ -1,4 +1,4 @@
-"""Starts the clients of the benchmarks, and has what they need: their task, meters, and loops that send."""
+"""Starts the clients of the benchmarks, and has what they need: their task and meters."""
 
 import asyncio
 import os
@@ -32,14 +32,10 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     size: int = SIZE
     """Size of a body in bytes."""
     window: int = 1
-    """Most unconfirmed publishes. With 1, each is awaited."""
-    batch: int = 1
-    """Messages that one call sends, if the client can send several."""
+    """Periods of `clients/during_backup.py`, or callers that run at once."""
     rate: float = 0
     """Messages to send a second. 0 sends as fast as possible."""
     prefetch: int = 200
-    ack_every: int = 1
-    """Messages that one acknowledgement covers, if the client supports that."""
     waiting: int = 0
     """Messages that stay in the queue during the run."""
     database: str = ""
@@ -51,26 +47,25 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     database_pid: int = 0
     """Main process of a database on this machine, whose processor time is measured too."""
     backend: str = ""
-    """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`. Or a driver of jobs."""
+    """What runs the tasks of `clients/django_site`: `acemq` or `celery`."""
     processes: int = 1
     """Worker processes that run tasks."""
     sent: int = 0
-    """Published records that the outbox still has."""
+    """Messages that have passed at the last stage of `clients/during_backup.py`."""
     keys: int = 0
-    """Keys of outbox records, or locks of jobs. 0: they have none."""
+    """Groups of jobs. 0: they have none."""
+    tasks: int = 1
+    """Tasks that a backlog of jobs belongs to."""
     partitions: int = 8
     """Partitions of the queue of `clients/ledger.py`."""
     concurrency: int | None = None
     """Handlers of `clients/ledger.py` that run at once. `None` is the default of the candidate."""
     promises: tuple[str, ...] = ()
-    """What is switched on: guarantees for `clients/costs.py`, telemetry for `clients/watching.py`, or a handler."""
+    """What is switched on, such as `batches` or `group_rate`."""
     limit: float = 8.0
     """Seconds after which the client stops and reports what it has done."""
-    loop: Literal["asyncio", "uvloop"] = "asyncio"
     is_counted: bool = False
     """Whether the client counts its round trips, which slows it down."""
-    release: str = ""
-    """Folder with the package `acemq` of an earlier release, which the client then runs on."""
 
 
 class RunFailed(Exception):
@@ -81,17 +76,6 @@ def run_client(command: list[str], patience: float) -> Figures:
     """Run a client and return the figures that it prints. It is killed after `patience` seconds."""
     with _start(command) as process:
         return _figures_of(process, patience)
-
-
-def run_pair(receiver: list[str], sender: list[str], receives: Callable[[], None], patience: float) -> Figures:
-    """Run a receiver and, once `receives` returns, a sender. Return the figures of the receiver."""
-    with _start(receiver) as receiving:
-        try:
-            receives()
-            run_client(sender, patience)
-            return _figures_of(receiving, patience)
-        finally:
-            receiving.kill()
 
 
 def _start(command: list[str]) -> subprocess.Popen[str]:
@@ -111,10 +95,7 @@ def _figures_of(process: subprocess.Popen[str], patience: float) -> Figures:
 
 
 def python_client(module: str, task: Task) -> list[str]:
-    # Without -P, the package in the working directory would come first.
-    on_release = ["env", f"PYTHONPATH={task.release}{os.pathsep}{ROOT}", sys.executable, "-P"]
-    python = on_release if task.release else [sys.executable]
-    return [*python, "-m", f"benches.clients.{module}", msgspec.json.encode(task).decode()]
+    return [sys.executable, "-m", f"benches.clients.{module}", msgspec.json.encode(task).decode()]
 
 
 # In the client
@@ -186,57 +167,6 @@ def percentiles(seconds: Sequence[float]) -> Figures:
     return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
 
-def meter_of(task: Task) -> Meter:
-    """Return the meter for the job `consume`, or for `receive`, which also measures latency."""
-    return (Arrivals if task.job == "receive" else Meter)(task.count, task.limit)
-
-
-async def pump(send: Callable[[], Awaitable[object]], task: Task) -> Figures:
-    """Send `task.count` messages from `task.window` coroutines, each of which awaits its own confirm."""
-    meter = Meter(task.count, task.limit)
-    left = task.count
-    step = task.batch
-
-    async def sender() -> None:
-        nonlocal left
-        while left > 0 and not meter.over.is_set():
-            left -= step
-            await send()
-            meter.messages += step
-            if meter.messages % 64 < step and meter.late:
-                left = 0
-
-    meter.start()
-    if task.rate:
-        await _pace(send, meter, task)
-    else:
-        async with asyncio.TaskGroup() as senders:
-            for _ in range(task.window):
-                senders.create_task(sender())
-    meter.stop()
-    return meter.figures()
-
-
-def pump_blocking(send: Callable[[], object], task: Task) -> Figures:
-    """Send `task.count` messages with a client that blocks."""
-    meter = Meter(task.count, task.limit)
-    meter.start()
-    while meter.messages < task.count and not (meter.messages % 64 < task.batch and meter.late):
-        send()
-        meter.messages += task.batch
-    meter.stop()
-    return meter.figures()
-
-
-async def _pace(send: Callable[[], Awaitable[object]], meter: Meter, task: Task) -> None:
-    loop = asyncio.get_running_loop()
-    began = loop.time()
-    for number in range(task.count):
-        await asyncio.sleep(max(0, began + number / task.rate - loop.time()))
-        await send()
-        meter.messages += 1
-
-
 def serve(jobs: Mapping[str, Callable[[Task], Awaitable[Figures]]]) -> None:
     """Run the job of the task that the first command-line argument has as JSON, and print its figures."""
     task = msgspec.json.decode(sys.argv[1], type=Task)
@@ -244,17 +174,8 @@ def serve(jobs: Mapping[str, Callable[[Task], Awaitable[Figures]]]) -> None:
     async def main() -> Figures:
         return await jobs[task.job](task)
 
-    with asyncio.Runner(loop_factory=_loop_factory(task.loop)) as runner:
-        figures = runner.run(main())
+    figures = asyncio.run(main())
     print(msgspec.json.encode(figures).decode())
-
-
-def _loop_factory(name: str) -> Callable[[], asyncio.AbstractEventLoop] | None:
-    if name == "asyncio":
-        return None
-    import uvloop
-
-    return uvloop.new_event_loop
 
 
 def peak_rss_mb() -> float:
@@ -277,13 +198,6 @@ def _status_mb(field: str) -> float | None:
     except OSError:
         return None
     return next((int(line.split()[1]) / 2**10 for line in lines if line.startswith(field)), None)
-
-
-def cpu_of(pid: int) -> float:
-    """Return the processor seconds of a process."""
-    import psutil
-
-    return sum(psutil.Process(pid).cpu_times()[:2])
 
 
 def cpu_of_server(pid: int) -> float:

@@ -21,6 +21,11 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     """Without `at_least` and `at_most`, it has no goal, and is only reported."""
 
     @property
+    def label(self) -> str:
+        ending = f", of {self.peer}" if self.peer else ""
+        return self.name.removesuffix(ending) + ending
+
+    @property
     def wanted(self) -> str:
         if self.at_least is not None:
             return f"≥ {self.at_least:g}"

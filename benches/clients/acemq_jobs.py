@@ -1,24 +1,23 @@
-"""Jobs of acemq: work off a backlog, enqueue, wake an idle worker, fetch."""
+"""Jobs of acemq: backlogs of tasks, tenants and sagas, and what other clients need to prepare a store."""
 
-import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from importlib import import_module
-from statistics import quantiles
 from typing import Any
 
 from acemq import DbJobStore, RedisJobStore, Saga
-from acemq.jobs import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs, Rate
 from acemq.jobs.values import JobFetchRequest, Start, Succeed
 from benches.order import Order, new_order, now
-from benches.running import Arrivals, Figures, Meter, Task, pump, serve
+from benches.running import Figures, Meter, Task, serve
 
 asyncpg: Any = import_module("asyncpg")  # without types
 
 _LEASE = timedelta(minutes=10)
 _BATCH = 1_000
+_NEVER_REACHED = Rate(1_000_000_000, per=60)
 
 
 def jobs_of(task: Task) -> Jobs:
@@ -60,17 +59,34 @@ async def execute(task: Task, *statements: str) -> None:
 # A backlog
 
 
-async def work(task: Task, tasks: int = 1) -> Figures:
+async def work(task: Task) -> Figures:
+    """The jobs belong to `task.tasks` tasks in turns. Each of `task.keys` groups has jobs of all tasks."""
     meter = Meter(task.count, task.limit)
     async with jobs_of(task) as jobs:
-        await fill(jobs, task.count, *(define(jobs, task, meter.hit, f"job{number}") for number in range(tasks)))
+        handlers = [define(jobs, task, meter.hit, f"job{number}") for number in range(task.tasks)]
+        await fill(jobs, task.count, *_in_groups(handlers, task.keys))
         if task.url.startswith("postgresql"):
             await execute(task, "ANALYZE")
         return await work_off(jobs, task, meter)
 
 
-async def ten_tasks(task: Task) -> Figures:
-    return await work(task, tasks=10)
+async def below(task: Task) -> Figures:
+    """The jobs belong to `task.keys` tenants, which can have a rate that they never reach."""
+    meter = Meter(task.count, task.limit)
+
+    async def handle(order: Order) -> None:
+        meter.hit()
+
+    async with jobs_of(task) as jobs:
+        rate = _NEVER_REACHED if "group_rate" in task.promises else None
+        handler = jobs.task("job", queue=task.queue, group_rate=rate)(handle)
+        await fill(jobs, task.count, *_in_groups([handler.options(cost=100)], task.keys))
+        await execute(task, "ANALYZE")
+        return await work_off(jobs, task, meter)
+
+
+def _in_groups(handlers: list[Any], groups: int) -> list[Any]:
+    return [each.options(group=f"tenant {number}") for number in range(groups) for each in handlers] or handlers
 
 
 async def sagas(task: Task) -> Figures:
@@ -95,26 +111,6 @@ async def sagas(task: Task) -> Figures:
         return figures
 
 
-async def old_snapshot(task: Task) -> Figures:
-    """Beside a transaction like that of a backup, for which the server keeps every deleted row."""
-    async with _connected(task) as old, old.transaction(isolation="repeatable_read"):
-        await old.execute("SELECT 1")
-        return await work(task)
-
-
-async def burst(task: Task) -> Figures:
-    """With the statistics of empty tables, and with the plans that the server has made for those."""
-    meter = Meter(task.count, task.limit)
-    async with jobs_of(task) as jobs:
-        handle, rare = define(jobs, task, meter.hit), define(jobs, task, name="rare")
-        async with jobs.work(task.queue):
-            await execute(task, "ALTER TABLE acemq_jobs SET (autovacuum_enabled = false)", "VACUUM ANALYZE")
-            for _ in range(10):  # from its sixth call on, a statement keeps its plan
-                await (await rare.enqueue(new_order())).wait()
-        await fill(jobs, task.count, handle)
-        return await work_off(jobs, task, meter)
-
-
 async def work_off(jobs: Jobs, task: Task, meter: Meter) -> Figures:
     async with jobs.work(task.queue, concurrency=task.prefetch):
         await meter.over.wait()
@@ -123,95 +119,6 @@ async def work_off(jobs: Jobs, task: Task, meter: Meter) -> Figures:
 
 
 # Single steps
-
-
-async def enqueue(task: Task) -> Figures:
-    order = new_order(task.size)
-    async with jobs_of(task) as jobs:
-        handle = define(jobs, task)
-        await handle.enqueue(order)  # connects
-        if task.batch == 1:
-            return await pump(lambda: handle.enqueue(order.stamped()), task)
-        return await pump(lambda: jobs.enqueue_many([handle.call(order.stamped()) for _ in range(task.batch)]), task)
-
-
-async def wake(task: Task) -> Figures:
-    """From the call of `enqueue` to the handler. The worker has a store of its own, so that the server must wake it."""
-    arrivals, started = Arrivals(task.count, task.limit), asyncio.Event()
-
-    async def handle(sent: int) -> None:
-        arrivals.hit(sent)
-        started.set()
-
-    async with jobs_of(task) as sending, jobs_of(task) as working:
-        sent, _ = (jobs.task("job", queue=task.queue)(handle) for jobs in (sending, working))
-        async with working.work(task.queue):
-            for _ in range(task.count):
-                await asyncio.sleep(0.05)
-                started.clear()
-                await sent.enqueue(now())
-                await started.wait()
-    return {name: value for name, value in arrivals.figures().items() if name.endswith("_ms")}
-
-
-async def idle(task: Task) -> Figures:
-    """Count the statements of an idle worker, heartbeats included. The server reports each to the client's log."""
-    statements: list[str] = []
-    connect = asyncpg.connect
-
-    async def connect_and_listen(*args: Any, **options: Any) -> Any:
-        connection = await connect(*args, **options)
-        connection.add_log_listener(lambda _, entry: statements.append(entry.message.partition(": ")[2]))
-        await connection.execute("SET log_statement = 'all'; SET client_min_messages = log")
-        return connection
-
-    asyncpg.connect = connect_and_listen
-    async with jobs_of(task) as jobs:
-        handle = define(jobs, task)
-        async with jobs.work(task.queue):
-            await (await handle.enqueue(new_order())).wait()
-            await asyncio.sleep(1)
-            assert statements
-            statements.clear()
-            await asyncio.sleep(task.limit)
-            queries = [each for each in statements if not each.startswith(("BEGIN", "COMMIT", "ROLLBACK"))]
-    return {"queries": round(len(queries) / task.limit, 2)}
-
-
-async def fetch(task: Task) -> Figures:
-    """Ten jobs at a time, while `task.waiting` wait and as many are archived. Half of those that wait are delayed."""
-    async with jobs_of(task) as jobs:
-        handle = define(jobs, task)
-        await fill(jobs, _BATCH, handle)
-        await pass_through(jobs, task, _BATCH)
-        await fill(jobs, _BATCH, handle, handle.options(delay=timedelta(hours=1)))
-        await asyncio.gather(*(multiply(task, table) for table in ("acemq_jobs", "acemq_jobs_done")))
-        return await _time_fetches(jobs, task, handle)
-
-
-async def fetch_by_lock(task: Task, *, is_lock: bool = True) -> Figures:
-    """The same beside `task.waiting` older jobs of the same task, which one delayed job blocks."""
-    async with jobs_of(task) as jobs:
-        handle = define(jobs, task)
-        first = await handle.options(lock="one", delay=timedelta(hours=1)).enqueue(new_order())
-        await fill(jobs, task.waiting, handle.options(lock="one") if is_lock else handle.options(after=[first]))
-        await fill(jobs, _BATCH, handle)
-        await execute(task, "VACUUM ANALYZE")
-        return await _time_fetches(jobs, task, handle)
-
-
-async def fetch_by_dependants(task: Task) -> Figures:
-    return await fetch_by_lock(task, is_lock=False)
-
-
-async def _time_fetches(jobs: Jobs, task: Task, handle: Any) -> Figures:
-    took: list[float] = []
-    await execute(task, "CHECKPOINT")
-    for _ in range(task.count):
-        took.append(await pass_through(jobs, task, 10))
-        await fill(jobs, 10, handle)
-    hundredths = quantiles(took, n=100)
-    return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
 
 async def pass_through(jobs: Jobs, task: Task, count: int) -> float:
@@ -242,21 +149,4 @@ async def multiply(task: Task, table: str) -> None:
 
 
 if __name__ == "__main__":
-    serve(
-        {
-            job.__name__: job
-            for job in (
-                work,
-                ten_tasks,
-                sagas,
-                old_snapshot,
-                burst,
-                enqueue,
-                wake,
-                idle,
-                fetch,
-                fetch_by_lock,
-                fetch_by_dependants,
-            )
-        }
-    )
+    serve({job.__name__: job for job in (work, below, sagas)})

@@ -1,7 +1,8 @@
 """The service on acemq, written as `examples/payments` is.
 
 It has the defaults, or with `Task.concurrency` the options that the manual recommends for production. If its broker
-is its database, it sends in the writer's transaction, as the manual recommends, unless `Task.promises` has `outbox`.
+is its database, it sends in the writer's transaction, as the manual recommends.
+With `batches` in `Task.promises`, it has a batch handler.
 """
 
 from contextlib import AbstractAsyncContextManager
@@ -32,7 +33,7 @@ class WithAcemq:
         self._task = task = ledger.task
         self._engine = ledger.engine
         self._app = app = acemq.App(task.url, name="ledger", database=ledger.engine)
-        self._outbox = app.outbox() if task.url != task.database or "outbox" in task.promises else None
+        self._outbox = app.outbox() if task.url != task.database else None
         self._queue = app.ordered(task.queue, Order).partitions(task.partitions).keyed_by(key_of)
 
         @app.once(session=ledger.sessions)
@@ -44,17 +45,9 @@ class WithAcemq:
             for order in orders:
                 await ledger.book(unit.session, order)
 
-        @app.once(session=ledger.sessions)
-        async def book_in_bulk(orders: list[Order], unit: acemq.UnitOfWork) -> None:
-            await ledger.book_in_bulk(unit.session, orders)
-
         if task.concurrency:
             self._queue.sharing()
-        if task.job == "held":
-            self._queue.hold_keys()
-        if task.job == "bulk":
-            self._queue.consume_batches()(book_in_bulk)
-        elif task.job == "batches":
+        if "batches" in task.promises:
             self._queue.consume_batches()(book_each)
         else:
             self._queue.consume(concurrency=task.concurrency)(book)

@@ -1,8 +1,8 @@
-"""One workflow whose steps are empty, insert a row under `once`, or commit that row apart from their record."""
+"""One workflow whose steps are empty, or insert a row under `once`."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 
-from sqlalchemy import make_url, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 from acemq import App, Depends
@@ -10,13 +10,11 @@ from acemq.jobs import JobContext
 from benches.order import now
 from benches.running import Figures, Meter, Task, serve
 
-_DRIVERS = {"postgresql": "postgresql+asyncpg", "sqlite": "sqlite+aiosqlite"}
 _INSERT = text("INSERT INTO entries VALUES (:number)")
 
 
 async def steps(task: Task) -> Figures:
-    url = make_url(task.url)
-    engine = create_async_engine(url.set(drivername=_DRIVERS[url.get_backend_name()]))
+    engine = create_async_engine(task.url.replace("postgresql:", "postgresql+asyncpg:"))
     sessions = async_sessionmaker(engine)
     app = App(database=engine)
     meter = Meter(task.count, task.limit)
@@ -31,11 +29,7 @@ async def steps(task: Task) -> Figures:
     async def once(number: int, session: AsyncSession = Depends(get_session)) -> None:
         await session.execute(_INSERT, {"number": number})
 
-    async def apart(number: int) -> None:
-        async with sessions.begin() as session:
-            await session.execute(_INSERT, {"number": number})
-
-    functions: dict[str, Callable[[int], Awaitable[None]]] = {"empty": empty, "once": once, "apart": apart}
+    functions: dict[str, Callable[[int], Awaitable[None]]] = {"empty": empty, "once": once}
 
     @app.jobs().task("job", keep_result=60)
     async def handle(job: JobContext) -> None:
@@ -55,4 +49,4 @@ async def steps(task: Task) -> Figures:
 
 
 if __name__ == "__main__":
-    serve(dict.fromkeys(("empty", "once", "apart"), steps))
+    serve(dict.fromkeys(("empty", "once"), steps))

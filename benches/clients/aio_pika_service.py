@@ -8,7 +8,7 @@ import uuid
 import zlib
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 import aio_pika
 import msgspec
@@ -37,12 +37,6 @@ BECOME_THE_RELAY = text("SELECT pg_advisory_lock(0, 0)")
 FETCH = text(f"SELECT seq, id, key, body FROM outbox ORDER BY seq LIMIT {BATCH_SIZE}")
 DELETE = text("DELETE FROM outbox WHERE seq = ANY (:seqs)")
 CLAIM = text("INSERT INTO inbox (id) VALUES (:id) ON CONFLICT DO NOTHING RETURNING 1")
-
-
-class Record(NamedTuple):
-    id: str
-    key: str
-    body: bytes
 
 
 def partition_of(key: str, task: Task) -> int:
@@ -75,11 +69,6 @@ class ByHand:
         record = {"id": str(uuid.uuid4()), "key": key_of(order), "body": self._encoder.encode(order)}
         return await (await session.connection()).execute(ADD, record)
 
-    async def fill(self, orders: list[Order]) -> None:
-        records = [Record(str(uuid.uuid4()), key_of(order), self._encoder.encode(order)) for order in orders]
-        async with await aio_pika.connect(self._task.url) as connection:
-            await self._publish((await connection.channel()).default_exchange, records)
-
     @asynccontextmanager
     async def running(self) -> AsyncGenerator[None]:
         # The broker blocks a connection that publishes during an alarm, so the consumers have their own.
@@ -109,9 +98,9 @@ class ByHand:
                         async with asyncio.timeout(POLL_SECONDS):
                             await woken.wait()
 
-    async def _publish(self, exchange: AbstractExchange, rows: Sequence[Row[Any] | Record]) -> None:
+    async def _publish(self, exchange: AbstractExchange, rows: Sequence[Row[Any]]) -> None:
         """Publish all keys at once. Within a key each message awaits its confirm, or it could pass one that fails."""
-        by_key: dict[str, list[Row[Any] | Record]] = {}
+        by_key: dict[str, list[Row[Any]]] = {}
         for row in rows:
             by_key.setdefault(row.key, []).append(row)
 

@@ -1,4 +1,4 @@
-"""Tasks of `django_site`: enqueue them, or let the worker command of their backend work off a backlog."""
+"""Tasks of `django_site`: enqueue them, and let the worker command of their backend work off a backlog."""
 
 import os
 import subprocess
@@ -14,8 +14,7 @@ import msgspec
 from django.core.management import call_command
 from django.db import connection, transaction
 
-from benches.running import Figures, Task, cpu_of_children, percentiles
-from benches.traffic import counting
+from benches.running import Figures, Task, cpu_of_children
 
 _SITE = "benches.clients.django_site"
 _POLL_SECONDS = 0.1
@@ -29,7 +28,6 @@ def _commands(task: Task) -> list[list[str]]:
     count = str(task.processes)
     return {
         "acemq": [["django", "acemq_worker", "--verbosity", "0", "--processes", count]],
-        "django_tasks_db": [["django", "db_worker", "--verbosity", "0", "--no-startup-delay"]] * task.processes,
         "celery": [["celery", "--app", f"{_SITE}.celery", "worker", "--pool", "prefork", "--concurrency", count]],
     }[task.backend]
 
@@ -67,7 +65,7 @@ class _Runs:
         return holds()
 
 
-def work(task: Task, round_trips: Callable[[], int]) -> Figures:
+def work(task: Task) -> Figures:
     """The clock starts once each worker process has run a task, so that no start of an interpreter counts."""
     from benches.clients.django_site.tasks import read_order
 
@@ -82,61 +80,16 @@ def work(task: Task, round_trips: Callable[[], int]) -> Figures:
         for command in _commands(task):
             workers.enter_context(_running(command))
         assert runs.wait_until(lambda: len(runs.processes) == task.processes, _START_SECONDS), "a worker ran no task"
-        before, cpu, trips = len(runs.times), cpu_of_children(), round_trips()
+        before, cpu = len(runs.times), cpu_of_children()
         runs.wait_until(lambda: len(runs.times) >= task.count, task.limit)
-        cpu, trips = cpu_of_children() - cpu, round_trips() - trips
+        cpu = cpu_of_children() - cpu
     assert len(runs.sessions) <= _MOST_CONNECTIONS * task.processes, "the connections did not persist"
     count = len(runs.times) - before
     return {
         "rate": round(count / (runs.times[-1] - runs.times[before - 1]), 1),
         "messages": count,
         "cpu_per_10k": round(cpu / count * 10_000, 4),
-    } | ({"round_trips": round(trips / count, 1)} if task.is_counted else {})
-
-
-def get_result(task: Task, round_trips: Callable[[], int]) -> Figures:
-    """Read the result of a task that has succeeded."""
-    from benches.clients.django_site.tasks import read_order
-
-    result = read_order.enqueue(_create())
-    with _running(_commands(task)[0]):
-        is_finished = _Runs().wait_until(lambda: read_order.get_result(result.id).is_finished, _START_SECONDS)
-    assert is_finished, "the worker ran no task"
-    took, trips, cpu = list[float](), round_trips(), time.process_time()
-    for _ in range(task.count):
-        began = time.perf_counter()
-        read_order.get_result(result.id)
-        took.append(time.perf_counter() - began)
-    return {
-        "p50_ms": percentiles(took)["p50_ms"],
-        "cpu_per_10k": round((time.process_time() - cpu) / task.count * 10_000, 4),
-        "round_trips": round((round_trips() - trips) / task.count, 1),
     }
-
-
-def enqueue(task: Task, _: object) -> Figures:
-    from benches.clients.django_site.tasks import read_order
-
-    return _time_in_atomic(read_order.enqueue, task)
-
-
-def create(task: Task, _: object) -> Figures:
-    return _time_in_atomic(lambda _: _create(), task)
-
-
-def _time_in_atomic(call: Callable[[int], object], task: Task) -> Figures:
-    """Time a call that follows a write in its transaction. Neither the begin nor the commit counts."""
-    took: list[float] = []
-    cpu = 0.0
-    call(_create())
-    for _ in range(task.count):
-        with transaction.atomic():
-            order_id = _create()
-            cpu_before, began = time.process_time(), time.perf_counter()
-            call(order_id)
-            took.append(time.perf_counter() - began)
-            cpu += time.process_time() - cpu_before
-    return {**percentiles(took), "us": round(cpu / task.count * 1_000_000, 1)}
 
 
 def _create() -> int:
@@ -147,13 +100,12 @@ def _create() -> int:
 
 def main() -> None:
     """No event loop runs here, as Django refuses queries beside one."""
-    given = msgspec.json.decode(sys.argv[1], type=Task)
-    with tempfile.NamedTemporaryFile(prefix="acemq-") as runs, counting(given) as (task, round_trips):
-        text = msgspec.json.encode(task).decode()
-        os.environ.update(DJANGO_SETTINGS_MODULE=f"{_SITE}.settings", BENCH_TASK=text, BENCH_RUNS=runs.name)
+    task = msgspec.json.decode(sys.argv[1], type=Task)
+    with tempfile.NamedTemporaryFile(prefix="acemq-") as runs:
+        os.environ.update(DJANGO_SETTINGS_MODULE=f"{_SITE}.settings", BENCH_TASK=sys.argv[1], BENCH_RUNS=runs.name)
         django.setup()
         call_command("migrate", run_syncdb=True, verbosity=0)
-        figures = {job.__name__: job for job in (work, get_result, enqueue, create)}[task.job](task, round_trips)
+        figures = work(task)
     print(msgspec.json.encode(figures).decode())
 
 

@@ -5,7 +5,7 @@ import itertools
 import logging
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -17,17 +17,13 @@ import acemq
 from acemq.jobs import Jobs
 from benches import aging
 from benches.order import Order, new_order
-from benches.running import Figures, Task, cpu_of_server, serve
+from benches.running import Figures, Task, serve
 
 MESSAGES_PER_SECOND = 10
 BATCH_SIZE = 1_000
-ACKNOWLEDGEMENTS = 20
 WARM_UP_SECONDS = 12
 """The statements are planned anew after an analysis, and looks find their pace."""
-_TOTALS = (
-    "SELECT coalesce(sum(total_exec_time), 0), coalesce(sum(shared_blks_hit + shared_blks_read), 0) "
-    "FROM pg_stat_statements WHERE query !~ 'pg_stat_statements' AND query ~ '{}'"
-)
+_TOTAL_MS = "SELECT coalesce(sum(total_exec_time), 0) FROM pg_stat_statements WHERE query !~ 'pg_stat_statements'"
 
 type Handler = Callable[[Order], Awaitable[None]]
 
@@ -41,7 +37,7 @@ type OpenService = Callable[[Task, Handler], AbstractAsyncContextManager[Service
 
 
 def _engine(task: Task) -> AsyncEngine:
-    return create_async_engine(task.url.replace("postgresql:", "postgresql+asyncpg:").replace("db:", "db+asyncmy:"))
+    return create_async_engine(task.url.replace("postgresql:", "postgresql+asyncpg:"))
 
 
 @asynccontextmanager
@@ -178,26 +174,19 @@ class Traffic:
 
     async def measure(self, service: Service, seconds: float) -> list[Figures]:
         """Return the figures of `Task.window` periods of this length, one after another."""
-        if self._task.url.startswith("postgresql"):
-            await _execute(self._task, "VACUUM ANALYZE")  # Autovacuum does this within a minute.
+        await _execute(self._task, "VACUUM ANALYZE")  # Autovacuum does this within a minute.
         for _ in range(int(min(seconds, WARM_UP_SECONDS) * MESSAGES_PER_SECOND)):
             await self._pass_one(service)
         return [await self._measure_once(service, seconds) for _ in range(self._task.window)]
 
     async def _measure_once(self, service: Service, seconds: float) -> Figures:
-        """Return what the database spends in a second. On MariaDB, that is only its processor time."""
-        task = self._task
-        is_postgresql = task.url.startswith("postgresql")
-        if is_postgresql:
-            await _execute(task, "SELECT pg_stat_statements_reset()")
-        cpu = cpu_of_server(task.database_pid)
+        """Return the messages of a second, and what the database spends in it."""
+        await _execute(self._task, "SELECT pg_stat_statements_reset()")
         began = time.perf_counter()
         count = await self.trickle(service, seconds)
-        spent = {"rate": count, "server_ms": 1_000 * (cpu_of_server(task.database_pid) - cpu)}
         took = time.perf_counter() - began
-        if is_postgresql:
-            spent["statement_ms"], spent["pages"] = map(float, await _execute(task, _TOTALS.format(".")))
-        return {name: round(value / took, 1) for name, value in spent.items()}
+        (ms,) = await _execute(self._task, _TOTAL_MS)
+        return {"rate": round(count / took, 1), "statement_ms": round(float(ms) / took, 1)}
 
 
 async def _execute(task: Task, statement: str) -> tuple[Any, ...]:
@@ -208,8 +197,7 @@ async def _execute(task: Task, statement: str) -> tuple[Any, ...]:
 async def _backup(task: Task) -> AsyncGenerator[None]:
     engine = _engine(task)
     async with engine.execution_options(isolation_level="REPEATABLE READ").begin() as backup:
-        is_postgresql = engine.dialect.name == "postgresql"
-        await backup.exec_driver_sql("SELECT 1" if is_postgresql else "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        await backup.exec_driver_sql("SELECT 1")
         yield
     await engine.dispose()
 
@@ -217,7 +205,7 @@ async def _backup(task: Task) -> AsyncGenerator[None]:
 async def quiet(open_service: OpenService, task: Task) -> Figures:
     """The figures end in `_first`, in `_aged` after `count` messages, and in `_old` after `sent` messages.
 
-    Each begins with the number of its period, as in `0:pages_aged`. `limit` is the length of the longest periods.
+    Each begins with the number of its period, as in `0:rate_aged`. `limit` is the length of the longest periods.
     """
     logging.disable(logging.CRITICAL)
     traffic = Traffic(task)
@@ -229,37 +217,15 @@ async def quiet(open_service: OpenService, task: Task) -> Figures:
             for name, count, seconds in stages:
                 if count <= 0:
                     continue
-                if "real traffic" in task.promises:
-                    await traffic.pass_through(service, count)
-                else:
-                    await asyncio.to_thread(aging.age, task.url, service.life, count)
+                await asyncio.to_thread(aging.age, task.url, service.life, count)
                 found[name] = await traffic.measure(service, seconds)
     figures: Figures = {}
     for period in range(task.window):
         for name, periods in found.items():
             figures |= {f"{period}:{figure}_{name}": value for figure, value in periods[period].items()}
-        if "old" in found:
-            growth = found["old"][period]["statement_ms"] / found["aged"][period]["statement_ms"]
-            figures[f"{period}:growth"] = round(growth, 2)
     return figures
-
-
-async def acknowledge(task: Task) -> Figures:
-    """Count the pages of one acknowledgement after `count` messages, with the snapshot and without."""
-    logging.disable(logging.CRITICAL)
-    traffic = Traffic(task)
-    async with queue(task, traffic.take) as service, AsyncExitStack() as stack:
-        if "snapshot" in task.promises:
-            await stack.enter_async_context(_backup(task))
-        await traffic.pass_through(service, task.count)
-        await asyncio.sleep(0.5)
-        await _execute(task, "VACUUM (ANALYZE, TRUNCATE false)")
-        await _execute(task, "SELECT pg_stat_statements_reset()")
-        count = await traffic.trickle(service, ACKNOWLEDGEMENTS / MESSAGES_PER_SECOND)
-        _, pages = await _execute(task, _TOTALS.format(r"DELETE FROM \S*acemq_message"))
-    return {"pages": round(int(pages) / count, 1)}
 
 
 if __name__ == "__main__":
     services = (relay, queue, ordered, jobs, faststream, pgqueuer)
-    serve({"acknowledge": acknowledge} | {each.__name__: partial(quiet, each) for each in services})
+    serve({each.__name__: partial(quiet, each) for each in services})

@@ -1,12 +1,11 @@
 """Idle services of the suite `growth`. Each prints a line when it has started, and stops at the end of its input.
 
-They use only released names, and import only what they need, because their memory is measured.
+They import only what they need, because their memory is measured.
 """
 
 import asyncio
 import sys
-from collections.abc import AsyncIterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager
 
 from benches.running import Figures, Task, serve
 
@@ -44,21 +43,7 @@ async def partitions(task: Task) -> Figures:
 
     app = App(task.url, name=task.queue)
     ledger = app.ordered(task.queue, int).partitions(task.count).keyed_by(str)
-    if task.job == "shared":
-        ledger.sharing()
     ledger.consume()(_handle)
-    return await _stay(app.lifespan())
-
-
-async def schedules(task: Task) -> Figures:
-    from acemq import App
-    from acemq.jobs import Jobs
-
-    app, jobs = App("memory://", name=task.queue), Jobs(task.url)
-    report = jobs.task("report")(_handle)
-    for number, name in enumerate(_names(task)):
-        jobs.schedule(name, "30 2 29 2 *", report.call(number))
-    app.work(jobs, "default")
     return await _stay(app.lifespan())
 
 
@@ -79,11 +64,10 @@ async def tables(task: Task) -> Figures:
     """Create the tables of all these services in one PostgreSQL database."""
     from sqlalchemy.ext.asyncio import create_async_engine
 
-    from acemq import DbJobStore, DbOutboxStore, connect
-    from acemq.jobs import Jobs
+    from acemq import DbOutboxStore, connect
 
     engine = create_async_engine(task.url.replace("postgresql:", "postgresql+asyncpg:"))
-    async with connect(f"{task.url}?create_schema=true"), Jobs(DbJobStore(engine, create_schema=True)):
+    async with connect(f"{task.url}?create_schema=true"):
         await DbOutboxStore(engine).create()
     await engine.dispose()
     return {}
@@ -99,30 +83,5 @@ async def topics(task: Task) -> Figures:
     return {}
 
 
-async def faststream(task: Task) -> Figures:
-    """A subscriber for each queue. On Kafka, each has a group of its own, and the topics must exist."""
-    if task.url.startswith("kafka"):
-        from faststream.kafka import KafkaBroker
-
-        broker = KafkaBroker(task.url.removeprefix("kafka://"), logger=None)
-        subscribers = [broker.subscriber(name, group_id=f"faststream-{name}") for name in _names(task)]
-    else:
-        from faststream.rabbit import RabbitBroker, RabbitQueue
-
-        broker = RabbitBroker(task.url, logger=None)
-        subscribers = [broker.subscriber(RabbitQueue(f"faststream-{name}", durable=True)) for name in _names(task)]
-    for subscriber in subscribers:
-        subscriber(_handle)
-
-    @asynccontextmanager
-    async def running() -> AsyncIterator[None]:
-        async with broker:
-            await broker.start()
-            yield
-
-    return await _stay(running())
-
-
 if __name__ == "__main__":
-    jobs = (queues, partitions, schedules, tenants, tables, topics, faststream)
-    serve({job.__name__: job for job in jobs} | {"shared": partitions})
+    serve({job.__name__: job for job in (queues, partitions, tenants, tables, topics)})

@@ -1,7 +1,7 @@
-"""The application of the suites `service` and `distant`, the same for all candidates: transactions, load and checks.
+"""The application of the whole service, the same for all candidates: transactions, load and checks.
 
 A writer commits an order and its message. The handler adds the order to the balance of its customer. All runs in one
-process, as `examples/payments` does. Run as a client, it has no messaging: orders reach the handler through memory.
+process, as `examples/payments` does.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
-from sqlalchemy import bindparam, event, func, insert, select, update
+from sqlalchemy import event, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
@@ -103,14 +103,6 @@ class Ledger:
         await session.execute(change, execution_options={"synchronize_session": False})
         session.info.setdefault("booked", []).append(order)
 
-    async def book_in_bulk(self, session: AsyncSession, orders: list[Order]) -> None:
-        """Run the statement of `book` for all orders in one call of the driver."""
-        more = {"balance": Account.balance + bindparam("total"), "bookings": Account.bookings + 1}
-        change = update(Account).where(Account.id == bindparam("account")).values(more)
-        rows = [{"account": order.customer.id, "total": order.total} for order in orders]
-        await (await session.connection()).execute(change, rows)
-        session.info["booked"] = orders
-
     def _committed(self, session: Session) -> None:
         if "booked" in session.info:
             self._handled += [(order, time.perf_counter()) for order in session.info.pop("booked")]
@@ -128,8 +120,7 @@ class Ledger:
         await messaging.create()
         await asyncio.gather(*(self._connect() for _ in range(_pool_size(self.task))))
         async with messaging.running():
-            jobs = {"serve": self._serve, "read": self._read}
-            yield partial(jobs.get(self.task.job, self._work_off), messaging)
+            yield partial(self._serve if self.task.job == "serve" else self._work_off, messaging)
         await self.engine.dispose()
 
     async def _serve(self, messaging: Messaging, task: Task) -> Burst:
@@ -140,16 +131,6 @@ class Ledger:
         if not task.rate:
             return burst
         return replace(burst, latencies=tuple(at - self._placed[order.id] for order, at in self._handled))
-
-    async def _read(self, messaging: Messaging, task: Task) -> Burst:
-        """Run transactions that have nothing to do with messages, in a process that has handled some."""
-        if not self._total:
-            await self._serve(messaging, replace(task, count=WRITERS))
-        stopwatch = Stopwatch(task)
-        for number in range(task.count):
-            async with self.sessions.begin() as session:
-                await session.scalar(select(Account.balance).where(Account.id == number % CUSTOMERS))
-        return stopwatch.stop(task.count)
 
     async def _work_off(self, messaging: MessagingWithBacklog, task: Task) -> Burst:
         """Block the event loop while the queues are filled, so that the worker finds a backlog without a new start."""
@@ -213,31 +194,7 @@ def serve_with(messaging: Callable[[Ledger], Messaging]) -> None:
         ledger = Ledger(task)
         return ledger.open(messaging(ledger))
 
-    serve_bursts(dict.fromkeys(("serve", "read", "backlog", "held", "batches", "bulk"), open_ledger))
-
-
-class NoMessaging:
-    """The two transactions of the application alone. No library can be faster."""
-
-    def __init__(self, ledger: Ledger) -> None:
-        count = ledger.task.partitions
-        self._ledger, self._partitions = ledger, [asyncio.Queue[Order]() for _ in range(count)]
-        ledger.after_placing = lambda order: self._partitions[order.customer.id % count].put_nowait(order)
-
-    async def create(self) -> None: ...
-
-    async def send(self, session: AsyncSession, order: Order) -> None: ...
-
-    @asynccontextmanager
-    async def running(self) -> AsyncGenerator[None]:
-        async with in_background(*map(self._consume, self._partitions)):
-            yield
-
-    async def _consume(self, partition: asyncio.Queue[Order]) -> None:
-        while True:
-            order = await partition.get()
-            async with self._ledger.sessions.begin() as session:
-                await self._ledger.book(session, order)
+    serve_bursts(dict.fromkeys(("serve", "backlog"), open_ledger))
 
 
 @asynccontextmanager
@@ -248,7 +205,3 @@ async def in_background(*loops: Coroutine[object, object, None]) -> AsyncGenerat
         await asyncio.sleep(0.1)  # the last handler returns its connection
         for task in tasks:
             task.cancel()
-
-
-if __name__ == "__main__":
-    serve_with(NoMessaging)

@@ -7,50 +7,27 @@ import time
 from collections.abc import Callable
 from contextlib import closing
 from functools import partial
-from itertools import pairwise
 from pathlib import Path
 from types import SimpleNamespace
-from typing import cast
 
 import msgspec
 import pytest
 
 from benches import __main__ as benches
-from benches import (
-    backup,
-    c_client,
-    costs,
-    databases,
-    distant,
-    django,
-    drivers,
-    growth,
-    imports,
-    jobs,
-    memory,
-    million,
-    others,
-    outbox,
-    page,
-    patterns,
-    peers,
-    rabbitmq,
-    releases,
-    service,
-    telemetry,
-)
+from benches import backup, distant, growth, jobs, page, parts
 from benches.bursts import Burst, ResidentClient
 from benches.clients.ledger import check_order
+from benches.databases import POSTGRESQL, Places
 from benches.forwarder import DELAY_SECONDS, at_a_distance
 from benches.order import SIZE, new_order, now, orders
 from benches.results import Results, conclude, read, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
-from benches.running import ROOT, Arrivals, Figures, RunFailed, Task, python_client, run_client, run_pair
+from benches.running import ROOT, Arrivals, Figures, RunFailed, Task, run_client
 from benches.targets import Target, judge
 
 pytestmark = pytest.mark.full
 
-OF_PEER = Target(name="speed, of the peer", measure="speed", ours="we", peer="they", at_least=0.9)
+OF_PEER = Target(name="speed", measure="speed", ours="we", peer="they", at_least=0.9)
 
 
 def runs(*rates: tuple[float, float]) -> list[Run]:
@@ -63,23 +40,29 @@ def runs(*rates: tuple[float, float]) -> list[Run]:
 
 
 @pytest.fixture
-def service_measures():
-    with service.measures(Task(job=""), lambda name: name) as measures:
-        yield measures
-
-
-@pytest.fixture
-def distant_measures():
-    """No client starts before its first burst, so nothing connects to these servers."""
-    database = SimpleNamespace(url="postgresql://127.0.0.1:1/db", create_database=str, execute=str)
-    with distant.measures(Task(job="", url="amqp://127.0.0.1:1"), database) as measures:
-        yield measures
-
-
-@pytest.fixture
-def release_measures():
-    with releases.measures("amqp://127.0.0.1:1", quick=True) as measures:
-        yield measures
+def suites():
+    """The targets and measures of each suite. No client starts before its first run, so nothing connects."""
+    database = SimpleNamespace(url="postgresql://127.0.0.1:1/db", create_database=str)
+    places, redis = Places({}, Path()), SimpleNamespace(url="")
+    with (
+        distant.services(Task(job="", url="amqp://127.0.0.1:1"), database) as services,
+        backup.service_measures(Task(job=""), str) as during_backup,
+    ):
+        yield {
+            "distant-rabbitmq": (distant.ON_RABBITMQ, services.on_rabbitmq()),
+            "distant-postgresql": (distant.ON_POSTGRESQL, services.on_postgresql()),
+            "distant-backlog": (distant.ON_A_BACKLOG, services.on_a_backlog()),
+            "backlogs": (jobs.OF_BACKLOGS, jobs.backlogs(places)),
+            "tenants": (jobs.OF_TENANTS, jobs.tenants(places)),
+            "enqueues": (jobs.OF_ENQUEUES, jobs.enqueues(places)),
+            "steps": (jobs.OF_STEPS, jobs.steps(places)),
+            "sagas": (jobs.OF_SAGAS, jobs.sagas(places)),
+            "rabbitmq": (parts.ON_RABBITMQ, parts.on_rabbitmq("")),
+            "kafka": (parts.ON_KAFKA, parts.on_kafka("")),
+            "redis": (parts.ON_REDIS, parts.on_redis(places, redis)),
+            "django": (parts.IN_DJANGO, parts.in_django(places, redis)),
+            "backup": (backup.TARGETS, during_backup),
+        }
 
 
 def test_a_verdict_is_the_median_of_the_ratios_of_each_round() -> None:
@@ -141,26 +124,6 @@ def test_a_client_that_fails_or_never_ends_gives_no_figures() -> None:
         run_client(["sleep", "5"], 0.1)
 
 
-def test_of_a_pair_the_sender_starts_when_the_receiver_receives_and_the_figures_are_the_receivers(
-    tmp_path: Path,
-) -> None:
-    sent = tmp_path / "sent"
-    receiver = ["sh", "-c", f"until test -e {sent}; do :; done; echo '{{\"rate\": 7}}'"]
-    sender = ["sh", "-c", f"echo > {sent}; echo '{{\"rate\": 9}}'"]
-
-    assert run_pair(receiver, sender, lambda: None, 5) == {"rate": 7}
-
-
-def test_of_a_pair_nothing_is_left_when_one_fails() -> None:
-    def never() -> None:
-        raise RunFailed("nobody receives")
-
-    with pytest.raises(RunFailed, match="nobody receives"):
-        run_pair(["sleep", "50"], ["true"], never, 5)
-    with pytest.raises(RunFailed, match="ended with 1: no broker"):
-        run_pair(["sleep", "50"], ["sh", "-c", "echo no broker >&2; exit 1"], lambda: None, 5)
-
-
 async def test_arrivals_are_timed_from_the_sending() -> None:
     meter = Arrivals(count=100, limit=60)
     began = now() - 2_000_000
@@ -182,48 +145,26 @@ def test_an_order_has_its_size_and_no_two_are_alike() -> None:
     assert len(msgspec.json.encode(new_order(4096))) == 4096
 
 
-def test_every_target_speaks_of_what_is_measured(service_measures, distant_measures, release_measures) -> None:
-    with_installed_peers = [target for target in jobs.TARGETS if target.peer not in jobs.left_out()]
-    for targets, measures in (
-        (rabbitmq.TARGETS, rabbitmq.measures("amqp://localhost", c=Path("client"))),
-        (costs.TARGETS, costs.measures("amqp://localhost")),
-        (patterns.TARGETS, patterns.measures("amqp://localhost")),
-        (outbox.TARGETS, outbox.measures("amqp://localhost", {outbox.POSTGRESQL: "", outbox.SQLITE: ""})),
-        (service.TARGETS, service_measures),
-        ([each for each in distant.TARGETS if each.peer != distant.FASTSTREAM], distant_measures),
-        (releases.TARGETS, release_measures),
-        (peers.TARGETS, peers.measures("amqp://localhost")),
-        (million.TARGETS, million.measures("amqp://localhost")),
-        (databases.TARGETS, databases.measures(databases.Places({}, Path()))),
-        (with_installed_peers, jobs.measures(databases.Places({}, Path()))),
-        (
-            [target for target in django.TARGETS if target.peer not in django.left_out()],
-            django.measures(databases.Places({}, Path()), "redis://localhost"),
-        ),
-        (others.TARGETS, others.measures(databases.Places({}, Path()))),
-        (memory.TARGETS, memory.measures()),
-        (telemetry.TARGETS, telemetry.measures()),
-        (imports.TARGETS, imports.measures()),
-    ):
+def test_every_target_speaks_of_what_is_measured(suites):
+    for targets, measures in suites.values():
         candidates = {measure.name: {*measure.candidates} for measure in measures}
-        for target in (each for each in targets if each.peer not in databases.left_out()):
-            assert {target.ours, target.peer or target.ours} <= candidates[target.measure], target.name
+        for target in targets:
+            peer = distant.PREFETCHING if target.peer == distant.FASTSTREAM else target.peer
+            assert {target.ours, peer or target.ours} <= candidates[target.measure], target.label
 
 
-def test_every_target_of_the_drivers_and_of_growth_speaks_of_what_is_measured():
-    with drivers.measures(databases.Places({}, Path()), "") as measures:
-        measured = {(measure.name, name) for measure in measures for name in measure.candidates}
-    measured |= {(case.measure, case.candidate) for case in growth.CASES}
-    for target in (each for each in (*drivers.TARGETS, *growth.TARGETS) if each.peer not in drivers.left_out()):
-        assert {(target.measure, name) for name in (target.ours, target.peer or target.ours)} <= measured, target.name
+def test_the_group_of_goals_has_the_suites_with_a_goal_and_no_other(suites):
+    with_goals = {suite for suite, (targets, _) in suites.items() if any(each.promised for each in targets)}
+
+    assert with_goals == {*benches.GROUPS["goals"]}
 
 
-def test_every_target_of_the_backup_speaks_of_what_is_measured():
-    with backup.service_measures(Task(job=""), str) as busy:
-        measures = (*backup.quiet_measures(databases.Places({}, Path()), {}), *busy)
-    candidates = {measure.name: {*measure.candidates} for measure in measures}
-    for target in backup.TARGETS:
-        assert {target.ours, target.peer or target.ours} <= candidates[target.measure], target.name
+def test_both_sides_of_the_row_on_jobs_have_ten_tasks():
+    (measure,) = jobs.backlogs(Places({}, Path()))
+    ours, theirs = (measure.candidates[each].args[-1] for each in (jobs.BESIDE_PGQUEUER.ours, jobs.PGQUEUER))
+
+    assert ours == theirs
+    assert ours.tasks == 10
 
 
 @pytest.mark.parametrize(
@@ -237,24 +178,6 @@ def test_the_service_is_compared_with_the_faster_faststream_that_has_passed(unpr
     assert [run.figures["rate"] for run in found] == compared
 
 
-def test_what_a_measure_asks_of_a_candidate_is_changed_by_what_the_candidate_is() -> None:
-    task = Task(job="publish", queue="q", count=400, window=256)
-    every = rabbitmq.candidates(Path("client"))
-
-    assert every[rabbitmq.OURS].task(task) == task
-    assert every[rabbitmq.UVLOOP].task(task).loop == "uvloop"
-    assert (every[rabbitmq.MANY].task(task).window, every[rabbitmq.MANY].task(task).batch) == (1, 200)
-
-
-def test_each_step_of_the_costs_has_all_promises_of_those_before_it() -> None:
-    for measure in costs.measures("amqp://localhost"):
-        tasks = [cast("partial[Figures]", run).args[0] for run in measure.candidates.values()]
-        for before, task in pairwise(tasks):
-            assert {*before.promises} < {*task.promises}
-        assert {task.queue_type for task in tasks if "quorum" in task.promises} == {"quorum"}
-        assert tasks[-1].queue_type == "quorum"
-
-
 @pytest.mark.parametrize("ids", [(0, 1), (0, 1, 2, 2), (2, 1, 0)], ids=["lost", "twice", "passed"])
 def test_a_run_of_the_service_fails_unless_each_order_is_handled_once_and_in_its_turn(ids: tuple[int, ...]) -> None:
     order, replace = new_order(), msgspec.structs.replace
@@ -263,18 +186,6 @@ def test_a_run_of_the_service_fails_unless_each_order_is_handled_once_and_in_its
     check_order(placed, [placed[1], placed[0], placed[2]])
     with pytest.raises(SystemExit, match="an order is lost"):
         check_order(placed, [placed[n] for n in ids])
-
-
-def test_the_service_is_loaded_with_half_of_the_lower_rate(service_measures, monkeypatch):
-    def burst(client, count, rate=0):
-        return Burst(
-            messages=count, seconds=count / (rate or (100 if client._module == "acemq_service" else 300)), cpu=1
-        )
-
-    monkeypatch.setattr(ResidentClient, "burst", burst)
-    done = run_rounds(service_measures[:2], 1, print)
-
-    assert [run.figures["rate"] for run in done if run.measure == service.SAME_LOAD] == [50, 50]
 
 
 def test_bursts_take_turns_and_add_up_to_one_run_unless_one_fails():
@@ -319,132 +230,73 @@ def test_the_forwarder_passes_on_all_bytes_and_their_end_after_its_delay():
                 assert server.recv(257, socket.MSG_WAITALL) == bytes(range(256))
 
 
-def test_a_client_runs_on_the_release_that_its_task_names(tmp_path):
-    releases.unpack(tmp_path)
-    command = python_client("patterns", Task(job="saga", count=10, release=str(tmp_path)))
-    assert run_client(command, 120)["messages"] == 10
-
-    (tmp_path / "acemq" / "__init__.py").write_text("raise SystemExit('the release is imported')")
-    with pytest.raises(RunFailed, match="the release is imported"):
-        run_client(command, 120)
-
-
-def test_the_writing_transactions_on_sqlite_are_counted():
-    task = Task(job="writes", queue="bench", count=40, keys=10, prefetch=1)
-
-    assert run_client(python_client("acemq_releases", task), 120)["writes"] >= 0.25  # four partitions can share one
-
-
-# The client in C
-
-
-def test_the_client_in_c_is_told_everything_in_its_order() -> None:
-    task = Task(job="publish", url="amqp://ada:pa%2Fss@host:5673", queue="q", count=3, window=2, limit=8)
-
-    assert c_client.command(Path("c"), task) == [
-        *("c", "publish", "host", "5673", "ada", "pa/ss", "q"),
-        *("3", "256", "2", "200", "1", "0", "8"),
-    ]
-
-
-def test_without_a_compiler_or_the_headers_there_is_no_client_in_c(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(c_client.CannotBeBuilt, match="no C compiler"):
-        c_client.build(tmp_path)
-
-    compiler = tmp_path / "cc"
-    compiler.write_text("#!/bin/sh\necho 'fatal error: amqp.h: No such file' >&2; exit 1\n")
-    compiler.chmod(0o755)
-    with pytest.raises(c_client.CannotBeBuilt, match="librabbitmq-dev"):
-        c_client.build(tmp_path)
-
-
-def test_what_is_left_out_is_said_and_nothing_is_judged_beside_it() -> None:
-    of_c = msgspec.structs.replace(OF_PEER, name="speed, of C", peer="C")
-    done = runs((95, 100))
-    results = conclude(
-        "rabbitmq", [OF_PEER, of_c], done, rounds=5, quick=False, left_out={"C": "there is no C compiler"}
-    )
-
-    assert [verdict.target for verdict in results.verdicts] == [OF_PEER]
-    assert "C is left out: there is no C compiler" in summary(results)
-
-
 # The pages
 
 
 def test_the_page_says_when_there_are_no_results(tmp_path: Path) -> None:
-    assert "no results" in page.benchmarks(tmp_path)
-    assert "no results" in page.costs(tmp_path)
+    assert "no results" in page.headline(tmp_path)
 
 
-def test_the_page_shows_a_target_that_is_missed_and_who_is_left_out(tmp_path: Path) -> None:
-    target = msgspec.structs.replace(OF_PEER, name="speed, of they")
-    missing = {"C": "there is no C compiler"}
-    write(conclude("rabbitmq", [target], runs((80, 100)), rounds=5, quick=False, left_out=missing), tmp_path)
-    shown = page.benchmarks(tmp_path)
+def test_the_report_shows_a_goal_that_is_missed_and_one_that_was_not_measured(tmp_path: Path) -> None:
+    other = msgspec.structs.replace(OF_PEER, name="size", measure="size")
+    write(conclude("new", [OF_PEER, other], runs((80, 100)), rounds=9, quick=False), tmp_path)
 
-    assert "| speed | they | ≥ 0.9 | 0.8 | 0.8 – 0.8 | **no** |" in shown
-    assert "| we | 80 |" in shown
-    assert "**C** is left out: there is no C compiler." in shown
+    assert "| speed, of they | ≥ 0.9 | 0.8 | 0.8 – 0.8 | 1 | **no** |" in page.goals(tmp_path)
+    assert "| size, of they | ≥ 0.9 | not measured |  | 0 | **no** |" in page.goals(tmp_path)
+    assert "| we | 80 |" in page.benchmarks(tmp_path)
 
 
 def test_a_target_that_one_round_meets_is_within_the_spread(tmp_path):
     write(conclude("memory", [OF_PEER], runs((80, 100), (80, 100), (90, 100)), rounds=5, quick=False), tmp_path)
 
-    assert "| ≥ 0.9 | 0.8 | 0.8 – 0.9 | within the spread |" in page.benchmarks(tmp_path)
+    assert "| ≥ 0.9 | 0.8 | 0.8 – 0.9 | 3 | within the spread |" in page.goals(tmp_path)
 
 
-def test_each_ratio_stands_in_the_summary_or_in_the_report():
-    ratios = [re.findall(r"\| [\d.,]+ \| [\d.,]+ – [\d.,]+ \|", text) for text in (page.summary(), page.benchmarks())]
-    published = [read(path) for path in page.PUBLISHED.glob("*.json") if path.stem != "costs"]
-
-    assert sum(map(len, ratios)) == sum(len(each.verdicts) for each in published)
-
-
-def test_each_row_of_the_summary_names_a_target():
-    for suite, rows in page._MAIN.items():
-        assert rows.keys() <= {target.name for target in getattr(benches, suite).TARGETS}
+def test_each_published_target_stands_once_in_the_report():
+    report = page.goals() + page.benchmarks()
+    for path in page.PUBLISHED.glob("*.json"):
+        for verdict in read(path).verdicts:
+            assert report.count(f"| {verdict.target.label} |") == 1
 
 
-def test_each_goal_stands_in_the_summary_and_the_published_results_have_no_other():
-    for suite in benches.RUN:
-        targets = getattr(benches, {"import": "imports"}.get(suite, suite)).TARGETS
-        goals = {target for target in targets if target.promised}
-        assert {goal.name for goal in goals} <= page._MAIN.get(suite, {}).keys()
-        if (path := page.PUBLISHED / f"{suite}.json").exists():
-            assert {each.target for each in read(path).verdicts if each.target.promised} == goals
+def test_the_published_results_are_full_runs_with_the_targets_of_their_suites(suites):
+    for results in map(read, page.PUBLISHED.glob("*.json")):
+        assert results.suite in benches.RUN
+        assert not results.quick
+        if results.suite in suites:
+            assert tuple(each.target for each in results.verdicts) == suites[results.suite][0]
 
 
-def test_the_pages_show_the_distant_service(distant_measures, tmp_path):
-    done = [
-        Run(measure.name, name, 0, {"rate": 300 if name == distant.DEFAULTS else 200, "p50_ms": 9, "cpu_per_10k": 25})
-        for measure in distant_measures
-        for name in measure.candidates
-    ]
-    write(conclude("distant", distant.TARGETS, distant.with_faster_faststream(done), rounds=5, quick=False), tmp_path)
+def test_the_pages_show_each_ratio_with_its_range_its_rates_and_its_machine(suites, tmp_path):
+    rates = {distant.DEFAULTS: (300, 320, 280), distant.BATCHES: (500, 500, 500), jobs.TEN_TASKS: (240, 260, 250)}
+    for suite in ("distant-rabbitmq", "distant-postgresql", "backlogs"):
+        targets, measures = suites[suite]
+        done = [
+            Run(measure.name, name, number, {"rate": rate, "p50_ms": 9, "cpu_per_10k": 25})
+            for measure in measures
+            for name in measure.candidates
+            for number, rate in enumerate(rates.get(name, (200, 200, 200)))
+        ]
+        write(conclude(suite, targets, distant.with_faster_faststream(done), rounds=3, quick=False), tmp_path)
+    headline = page.headline(tmp_path)
 
-    assert "| acemq with its defaults | 300 | 9 | 2.5 |" in page.service(tmp_path)
-    assert "| A whole service, 1 ms away: rate | DBOS | 1.5 | 1.5 – 1.5 |" in page.summary(tmp_path)
-    assert "| A whole service | DBOS | 1.5 × |" in page.headline(tmp_path)
-    assert "| A whole service | FastStream with faststream-outbox | 1.5 × |" in page.headline(tmp_path)
-    assert "| A whole service | SQLAlchemy and aio-pika | 1.5 × |" in page.headline(tmp_path)
+    assert "| acemq with its defaults | 300 (280 – 320) | 9 | 2.5 |" in page.service(tmp_path)
+    assert "| acemq with a batch handler | 500 | 9 | 2.5 |" in page.service_alone(tmp_path)
+    assert "| A whole service | FastStream with faststream-outbox | 1.5 × | 1.4 – 1.6 | 300 | 200 |" in headline
+    assert "| A whole service with a batch handler | DBOS | 2.5 × | 2.5 – 2.5 | 500 | 200 |" in headline
+    assert "| pgqueuer with ten entrypoints | 1.2 × | 1.2 – 1.3 | 250 | 200 |" in headline
+    assert re.search(r"in 3 rounds, with CPython .* CPUs", headline)
 
 
-def test_the_pages_show_both_sizes_of_a_service_and_the_slope_between_them(tmp_path):
+def test_the_pages_show_the_slope_between_both_sizes_of_a_service(tmp_path):
     done = [
         Run(case.measure, case.candidate, 0, dict.fromkeys(growth.FIGURES, 10) | {"files": 6 + 3 * case.size})
         for case in growth.CASES
     ]
-    assert "no results" in page.unit_costs(tmp_path)
-    write(conclude("growth", growth.TARGETS, done, rounds=5, quick=False), tmp_path)
+    write(conclude("growth", (), done, rounds=9, quick=False), tmp_path)
 
-    assert "| Kafka, 5 → 50 queues | 10 → 10 | 21 → 156 |" in page.benchmarks(tmp_path)
-    assert page.benchmarks(tmp_path).count("| the same with FastStream | 10 → 10 | 21 → 156 |") == 2
+    assert "| acemq with 50 | 10 | 156 |" in page.benchmarks(tmp_path)
     assert "| PostgreSQL tenant | 0 | 3 | 0 | 0 | 0 |" in page.unit_costs(tmp_path)
-    assert "| Kafka, 50 queues: open files | FastStream with 50 | 1 | 1 – 1 |" in page.summary(tmp_path)
 
 
 def test_each_published_result_names_its_commit():
@@ -456,62 +308,21 @@ def test_the_published_page_has_no_table_without_figures() -> None:
     assert "| --- |" not in page.benchmarks().splitlines()
 
 
-def test_the_page_of_costs_shows_what_each_step_leaves(tmp_path: Path) -> None:
-    before, after = list(costs.STEPS[costs.CONSUME])[:2]
-    done = [
-        Run(costs.CONSUME, step, 0, {"rate": rate, "cpu_per_10k": 0.25}) for step, rate in ((before, 200), (after, 150))
-    ]
-    write(conclude("costs", costs.TARGETS, done, rounds=5, quick=False), tmp_path)
-
-    assert f"| {before} | 200 | – | 0.25 |\n| + {after} | 150 | 0.75 | 0.25 |" in page.costs(tmp_path)
-
-
 # From the processes to the file
 
 
-def test_memory_runs_from_the_processes_to_the_file_which_tells_nothing_of_this_machine(tmp_path: Path) -> None:
-    said: list[str] = []
-    done = list(run_rounds(memory.measures(count=300), 1, said.append))
-    results = conclude("memory", memory.TARGETS, done, rounds=1, quick=True)
+def test_a_suite_runs_from_the_processes_to_the_file_which_tells_nothing_of_this_machine(postgresql, tmp_path):
+    measures = jobs.enqueues(Places({POSTGRESQL: postgresql}, tmp_path), quick=True)
+    results = conclude("enqueues", jobs.OF_ENQUEUES, list(run_rounds(measures, 1, print)), rounds=1, quick=True)
     path = write(results, tmp_path)
 
-    assert not [line for line in said if "FAILED" in line]
-    assert {(run.measure, run.candidate) for run in done} == {
-        (memory.THROUGH, "asyncio.Queue"),
-        (memory.THROUGH, "acemq"),
-        (memory.STANDING, "1,000 waiting"),
-        (memory.STANDING, "100,000 waiting"),
-        (memory.GROWTH, "acemq"),
-        *((memory.HANDLING, f"takes the {each}") for each in ("message", "payload")),
-        *((memory.HANDLING, f"depends on a {each}") for each in ("function", "generator")),
-    }
-    assert all(run.figures["messages"] == 300 for run in done if run.measure != memory.GROWTH)
-    assert all(verdict.median is not None for verdict in results.verdicts)
-
+    assert all(verdict.median >= 1 for verdict in results.verdicts)
     text = path.read_text()
     assert read(path) == results
     assert {*json.loads(text)} == {*Results.__struct_fields__}
     assert str(ROOT) not in text
     assert socket.gethostname() not in text
-    assert "send and consume, one process, of asyncio.Queue" in summary(results)
-    assert "| send and consume, one process | asyncio.Queue | 0." in page.benchmarks(tmp_path)
-
-
-@pytest.mark.parametrize("job", ["send", "consume"])
-def test_the_statements_by_hand_work_on_sqlite(tmp_path: Path, job: str) -> None:
-    task = Task(job=job, queue="bench", count=200, batch=100, prefetch=100)
-    places = databases.Places({}, tmp_path)
-
-    assert databases.run_on(places, databases.SQLITE, "raw_sql", task, filled=job == "consume")["messages"] == 200
-
-
-@pytest.mark.full
-@pytest.mark.parametrize("job", ["send", "consume"])
-def test_the_statements_by_hand_work_on_postgresql(tmp_path: Path, postgresql, job: str) -> None:
-    task = Task(job=job, queue="bench", count=200, batch=100, prefetch=100)
-    places = databases.Places({databases.POSTGRESQL: postgresql}, tmp_path)
-
-    assert databases.run_on(places, databases.POSTGRESQL, "raw_sql", task, filled=job == "consume")["messages"] == 200
+    assert "Round trips of an enqueue with a lock" in summary(results)
 
 
 def test_growth_counts_a_connection_for_each_queue_on_redis():
@@ -520,16 +331,6 @@ def test_growth_counts_a_connection_for_each_queue_on_redis():
     (few, more), _ = growth.measure(cases, print, quick=True)
 
     assert more.figures["connections"] - few.figures["connections"] == 3
-    assert 0 < few.figures["start_trips"] <= few.figures["start_requests"] < more.figures["start_requests"]
-
-
-def test_a_counted_client_reports_one_round_trip_for_an_enqueue(postgresql):
-    url = postgresql.create_database("bench_counted")
-    task = Task(job="acemq", url=url, backend="asyncpg", is_counted=True, limit=60)
-    with closing(ResidentClient("job_calls", task)) as client:
-        burst = client.burst(3, job="enqueue plain")
-
-    assert (burst.messages, burst.round_trips) == (3, 1)
 
 
 def test_check_ends_with_1_when_a_target_is_missed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -548,9 +349,7 @@ def test_a_look_at_some_measures_judges_them_alone_and_is_not_published(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(benches, "HERE", tmp_path)
-    monkeypatch.setattr(memory, "measures", lambda quick: (_measure("a"), _measure("b")))
-    targets = [Target(name=each, measure=each, ours="we", at_least=1) for each in "ab"]
-    monkeypatch.setitem(benches.RUN, "memory", benches._in_process("memory", memory.measures, targets))
+    monkeypatch.setitem(benches.RUN, "memory", _suite_of_two)
 
     assert benches.main(["memory", "--only", "b"]) == 0
     (path,) = tmp_path.rglob("*.json")
@@ -558,9 +357,7 @@ def test_a_look_at_some_measures_judges_them_alone_and_is_not_published(
     assert [verdict.target.name for verdict in read(path).verdicts] == ["b"]
 
 
-def test_jobs_includes_the_suites_for_django_and_the_drivers_once(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_group_runs_each_of_its_suites_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ran: list[str] = []
 
     def run(suite: str, rounds: int, quick: bool, only: str) -> Results:
@@ -568,42 +365,27 @@ def test_jobs_includes_the_suites_for_django_and_the_drivers_once(
         return conclude(suite, [], [], rounds=rounds, quick=quick)
 
     monkeypatch.setattr(benches, "RUN", {suite: partial(run, suite) for suite in benches.RUN})
-    for named in (["jobs"], ["jobs", "django"]):
-        benches.main([*named, "--into", str(tmp_path)])
+    benches.main(["parts", "redis", "steps", "--into", str(tmp_path)])
 
-    assert ran == ["jobs", "django", "drivers"] * 2
-
-
-@pytest.mark.parametrize(
-    ("module", "left_out"),
-    [
-        ("celery", {django.CELERY}),
-        ("django_tasks_db", {django.TASKS_DB}),
-        ("django", {django.OURS, django.CREATE, django.CELERY, django.TASKS_DB}),
-    ],
-)
-def test_a_candidate_for_django_is_left_out_without_its_package(
-    module: str, left_out: set[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(django, "find_spec", lambda name: None if name == module else name)
-    measures = django.measures(databases.Places({}, Path()), "redis://localhost")
-
-    assert django.left_out().keys() == left_out
-    assert all(measure.candidates and left_out.isdisjoint(measure.candidates) for measure in measures)
+    assert ran == ["rabbitmq", "kafka", "redis", "django", "steps"]
 
 
-def _measure(name: str) -> Measure:
-    return Measure(name=name, candidates={"we": lambda: {"rate": 2.0}})
+def _suite_of_two(rounds, quick, only):
+    measures = [Measure(name=each, candidates={"we": lambda: {"rate": 2.0}}) for each in "ab"]
+    targets = [Target(name=each, measure=each, ours="we", at_least=1) for each in "ab"]
+    done = benches._runs(measures, rounds, only)
+    return conclude("memory", benches._of(targets, only), done, rounds=rounds, quick=quick)
 
 
 def test_an_unknown_suite_is_refused_before_anything_runs(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         benches.main(["nats"])
-    known = ", ".join((*benches.SUITES, *benches.ASKED_FOR))
+    known = ", ".join((*benches.GROUPS, *benches.RUN))
     assert f"unknown suite 'nats'; known: {known}" in capsys.readouterr().err
 
 
-def test_a_check_that_measures_nothing_fails_and_writes_no_results(tmp_path, capsys):
+def test_a_check_that_measures_nothing_fails_and_writes_no_results(tmp_path, capsys, monkeypatch):
+    monkeypatch.setitem(benches.RUN, "memory", _suite_of_two)
     assert benches.main(["memory", "--only", "zzzz", "--check", "--into", str(tmp_path)]) == 1
     assert "no run with 'zzzz' in its name" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []

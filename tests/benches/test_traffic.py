@@ -1,7 +1,6 @@
 """The counts of `benches.traffic`, against a server that the test plays itself."""
 
 import socket
-import threading
 from contextlib import ExitStack
 from urllib.parse import urlsplit
 
@@ -52,7 +51,7 @@ def test_on_rabbitmq_each_method_counts_however_it_is_split_and_no_heartbeat(lin
     say(client, server, b"AMQP\0\0\x09\x01", opening[:5], opening[5:] + heartbeat + amqp_method(50, 10))
     say(server, client, amqp_method(20, 11) + amqp_method(20, 40))
 
-    assert [traffic.counts[name] for name in ("requests", "channels", "errors")] == [3, 1, 1]
+    assert traffic.counts["requests"] == 3
 
 
 def test_on_kafka_each_frame_counts(link):
@@ -60,18 +59,3 @@ def test_on_kafka_each_frame_counts(link):
     say(client, server, b"\0\0\0\x02ab\0\0", b"\0\x01c\0\0\0\x09unended")
 
     assert traffic.counts["requests"] == 2
-
-
-def test_requests_that_overlap_share_a_trip(link):
-    traffic, *pairs = link("postgresql", 3)
-    is_waiting = threading.Event()
-    with traffic.in_steps(is_waiting.is_set):
-        for _ in range(2):
-            is_waiting.clear()
-            for client, server in pairs:
-                say(client, server, b"?")
-                server.sendall(b"!")
-            is_waiting.set()
-            assert [client.recv(1) for client, _ in pairs] == [b"!"] * 3
-
-    assert (traffic.counts["requests"], traffic.counts["trips"]) == (6, 2)

@@ -10,7 +10,6 @@ from benches.running import Task
 _task = msgspec.json.decode(os.environ["BENCH_TASK"], type=Task)
 _url = urlsplit(_task.url)
 
-IS_ATOMIC = "atomic" in _task.promises
 SECRET_KEY = "bench"
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 INSTALLED_APPS = ["benches.clients.django_site"]
@@ -29,9 +28,6 @@ DATABASES = {
 if _task.backend == "acemq":
     INSTALLED_APPS += ["acemq.contrib.django"]
     TASKS = {"default": {"BACKEND": "acemq.contrib.django.TaskBackend"}}
-elif _task.backend == "django_tasks_db":
-    INSTALLED_APPS += ["django_tasks_db"]
-    TASKS = {"default": {"BACKEND": "django_tasks_db.DatabaseBackend"}}
 else:
     CELERY_BROKER_URL = _task.broker
     CELERY_TASK_DEFAULT_QUEUE = DATABASES["default"]["NAME"]  # new for each run

@@ -2,7 +2,6 @@
 
 import os
 import time
-from collections.abc import Callable
 
 from django.conf import settings
 from django.db import connection
@@ -19,16 +18,7 @@ else:
     from django.tasks import task
 
 
-def _with_options(function: Callable[[int], None]) -> Callable[[int], None]:
-    if not settings.IS_ATOMIC:
-        return function
-    from acemq.contrib.django import task_options
-
-    return task_options(atomic=True)(function)
-
-
 @task
-@_with_options
 def read_order(order_id: int) -> None:
     Order.objects.get(pk=order_id)
     os.write(_runs, f"{time.time()} {os.getpid()} {connection.connection.info.backend_pid}\n".encode())
