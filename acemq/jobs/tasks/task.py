@@ -487,8 +487,6 @@ class Task[**P, R](ConfiguredTask[P, R]):
 
         If the key is free, its newest dead job keeps the signal for a requeue, provided that it has failed. Otherwise
         the call raises `NotWaitingError`, with `is_repeat` if the last job of the key has had this signal.
-
-        On Redis, the search for a free key reads the ended jobs of the task.
         """
         runtime = self._enqueuer.runtime
         return await KeySignal(runtime, self.names, key, name, value, id, by).send(runtime)

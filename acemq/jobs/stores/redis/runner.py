@@ -33,8 +33,8 @@ from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore
 log = logging.getLogger("acemq")
 
 _SHARED_FILES = (
-    *("prelude", "storage", "layout", "jobs", "order", "audit", "breakers", "rates", "enqueueing", "groups"),
-    *("running", "settling"),
+    *("prelude", "storage", "layout", "keys", "jobs", "order", "audit", "breakers", "rates", "enqueueing"),
+    *("groups", "running", "settling"),
 )
 """A file can use what those before it export."""
 _PARTS = (

@@ -25,6 +25,7 @@ do
         queue = Queues:put(queue, ensure_queue(queue)),
         task = Tasks:edit(task),
         points = {},
+        has_ended_in = {},
         lists = lazy(function(place)
           return index[place .. ':group:' .. name]
         end),
@@ -140,6 +141,9 @@ do
     change(routes[job.queue][job.task].lists[place], entry)
     if job.group and place == 'active' then
       index_member(job, change)
+    end
+    if job.dedupe_key and place ~= 'active' then
+      EndedKeys.change(job, place, entry, change)
     end
     if job.tags then
       for _, tag in ipairs(job.tags) do
@@ -266,6 +270,11 @@ do
   end
 
   function Job.finish(job, state, place)
+    local route = routes[job.queue][job.task]
+    if not route.has_ended_in[place] then
+      route.has_ended_in[place] = true
+      EndedKeys.extend(place, job.queue, job.task)
+    end
     Job.take(job)
     Job.list(job, 'active', Index.remove)
     count_active(-1)
@@ -278,8 +287,7 @@ do
     if job.claim and not needs_inspection(job) then
       release_claim(job)
     end
-    local queue = routes[job.queue][job.task].queue
-    if queue.cap or queue.group_cap and job.group then
+    if route.queue.cap or route.queue.group_cap and job.group then
       woken[job.queue] = true
     end
     Order.ended(job)

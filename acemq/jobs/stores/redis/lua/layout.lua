@@ -51,6 +51,7 @@ local Audit = Records.of('audit')
 -- bound                                    {schedule}
 -- {place}:group:{queue} {task}             {created or finished}{id}   lists of active, archived and dead jobs
 -- {place}:{tag|schedule|…}:{value}         the same
+-- {place}:keys:{queue} {task}              {key}\0{finished}{id}       archived and dead jobs with a dedupe key
 -- groups                                   {queue} {task}
 -- line:{lock}                              {created}{id}               unfinished jobs with this lock
 -- dependants:{id}, unmet:{id}, failed:{id} {id}

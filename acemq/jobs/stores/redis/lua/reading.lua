@@ -198,13 +198,20 @@ do
   -- Returns the newest entries of a list whose jobs have the `fields`, and where to continue if there may be more.
   function steps.search(request)
     local size = min(next(request.fields) and math.huge or request.most, MAX_EXAMINED_PER_STEP)
-    local entries, found = index[request.list]:descending(request, size), {}
+    local entries, last, found = nil, nil, {}
+    if request.fields.dedupe_key then
+      entries, last = EndedKeys.find(request.list, request.fields.dedupe_key, request, size)
+    end
+    if not entries then
+      entries = index[request.list]:descending(request, size)
+      last = entries[size]
+    end
     for _, entry in ipairs(entries) do
       if #found < request.most and has_fields(after_time(entry), request.fields) then
         append(found, entry)
       end
     end
-    return { found, entries[size] or false }
+    return { found, last or false }
   end
 
   function steps.causes(request)

@@ -133,6 +133,8 @@ do
       local name = ':group:' .. group
       if not (index['active' .. name]:first() or index['archive' .. name]:first() or index['dead' .. name]:first()) then
         index.groups:remove(group)
+        index['archive:keys:' .. group]:delete() -- releases up to 0.9 leave entries behind
+        index['dead:keys:' .. group]:delete()
       end
     end
     for _, queue in ipairs(index.queues:all()) do
