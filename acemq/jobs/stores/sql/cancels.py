@@ -56,10 +56,9 @@ def cancel_pending(tx: JobTransaction, jobs: Sequence[FencedId], actor: Actor, n
     if cancelled := [row["id"] for row in rows]:
         acts = [audit_row(tx, actor, "cancel", job_id, affected=[job_id], detail=note) for job_id in cancelled]
         tx.insert(tx.tables.audit, acts)
-        tx.change(sa.update(j).where(tx.by_id(j, cancelled)).values(_request(tx, actor.by, note)))
-        ends = Ends(tx)
+        ends, request = Ends(tx), _request(tx, actor.by, note)
         for row in rows:
-            ends.bury(row, DeadReason.CANCELLED)
+            ends.bury(row, DeadReason.CANCELLED, **request)
         ends.write()
     return cancelled
 

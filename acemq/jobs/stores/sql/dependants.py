@@ -61,22 +61,35 @@ def update_waits(tx: JobTransaction, parents: Collection[str]) -> set[str]:
         keep_results(tx, _ids(jobs.done))
         tx.delete_each(w, _outdated(tx, _ids(jobs.done)))
         for failed, ids in ((0, _ids(jobs.active)), (1, [*_ids(jobs.dead), *jobs.deleted])):
-            waits = _outdated(tx, ids, w.c.failed == 1 - failed)
+            waits = _outdated(tx, ids, failed=1 - failed)
             tx.update_each(w, [{**row, "failed": failed} for row in waits], w.c.failed == 1 - failed)
     return busy
 
 
-def _outdated(tx: JobTransaction, parents: Sequence[str], *where: sa.ColumnElement[bool]) -> Sequence[Row]:
+def _outdated(tx: JobTransaction, parents: Sequence[str], *, failed: int | None = None) -> Sequence[Row]:
     """Return waits that the caller must change, and note their jobs. Of a wide fan, the rest follows later."""
     if not parents:
         return ()
-    w = tx.tables.waits
-    found = sa.select(w).where(tx.by_id(w, parents, "parent"), *where)
-    rows = tx.all(found.limit(ROWS_PER_STATEMENT))
+    rows = tx.all(_select_waits_for(tx, parents, failed).limit(ROWS_PER_STATEMENT))
     tx.followups["dependant"].update(row["job_id"] for row in rows)
     if len(rows) == ROWS_PER_STATEMENT:
         tx.followups["parent"].update(parents)
     return rows
+
+
+def _select_waits_for(tx: JobTransaction, parents: Sequence[str], failed: int | None) -> sa.Select[Any]:
+    w = tx.tables.waits
+    if tx.dialect != "postgresql":
+        found = sa.select(w).where(tx.by_id(w, parents, "parent"))
+        return found if failed is None else found.where(w.c.failed == failed)
+    # For a list of jobs, PostgreSQL would read all waits of a table that it takes to be small. So each job gets a
+    # search of its own, in an order that only the index by `parent` has.
+    given = sa.func.unnest(sa.cast(parents, sa.ARRAY(sa.Text))).table_valued("id").render_derived()
+    of_one = sa.select(w).where(w.c.parent == given.c.id).order_by(w.c.failed)
+    if failed is not None:
+        of_one = of_one.where(w.c.failed.between(failed, failed))
+    waits = of_one.limit(ROWS_PER_STATEMENT).lateral()
+    return sa.select(waits).join_from(given, waits, sa.true())
 
 
 def decide(tx: JobTransaction, ids: Collection[str]) -> set[str]:

@@ -123,10 +123,16 @@ class Ends:
         self._completed.append({**claim, "state": 1, "expires_at": self._tx.now + to_microseconds(done.retention)})
 
     def bury(
-        self, row: Row, reason: DeadReason, failure: FailureText | None = None, *, abandoned: bool = False
+        self,
+        row: Row,
+        reason: DeadReason,
+        failure: FailureText | None = None,
+        *,
+        abandoned: bool = False,
+        **changes: Any,
     ) -> None:
+        """`changes` are new values of the job's columns. All jobs that die together name the same ones."""
         details: Values = {
-            "id": row["id"],
             "dead_at": self._tx.now,
             "reason": str(reason),
             "error_type": failure and storable(failure.error_type),
@@ -134,6 +140,7 @@ class Ends:
             "traceback": failure and storable(failure.traceback),
             "fault": HALF_DONE_FAULT if _is_half_done(self._tx, row, reason, failure) else failure and failure.fault,
             "abandoned": int(abandoned),
+            **changes,
         }
         self._dead.append((row, details))
         run = FencedId(row["id"], row["fence"])
@@ -190,8 +197,7 @@ class Ends:
             values = _bound("finished_at", tx.now), _bound("outcome", outcome), _bound("note", note)
             self._copy(rows, tables.done, length.label("duration"), *values)
         if dead := [row for row, _ in self._dead]:
-            self._copy(dead, tables.dead, _bound("dead_at", tx.now), _bound("reason", ""))
-            tx.update_each(tables.dead, [details for _, details in self._dead])
+            self._copy_dead(dead)
         ended = [row for rows in self._archived.values() for row in rows] + dead
         # The keys are deleted by name, because a search in a caller's snapshot could miss one.
         held = [row for row in ended if row["dedupe_until"] == UNTIL_DONE]
@@ -204,18 +210,31 @@ class Ends:
             if row["awaited"]:
                 tx.followups["parent"].add(row["id"])
 
+    def _copy_dead(self, rows: Sequence[Row]) -> None:
+        """Jobs that die alike, as in a cancel, are written once."""
+        tx = self._tx
+        _, first = self._dead[0]
+        if all(details == first for _, details in self._dead):
+            self._copy(rows, tx.tables.dead, *(_bound(name, value) for name, value in first.items()))
+        else:
+            self._copy(rows, tx.tables.dead, _bound("dead_at", tx.now), _bound("reason", ""))
+            tx.update_each(tx.tables.dead, [{"id": row["id"], **details} for row, details in self._dead])
+
     def _copy(self, rows: Sequence[Row], to: sa.Table, *values: sa.Label[Any]) -> None:
         tx = self._tx
         j = self._tx.tables.jobs
+        given = [each.name for each in values]
+        kept = tuple(name for name in KEPT if name not in given)
         for chunk in chunks(rows):
-            moved = sa.select(*j.c[KEPT], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
-            columns = (*KEPT, *(each.name for each in values))
-            found = tx.through_key(moved)
+            moved = sa.select(*j.c[kept], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
+            insert = tx.dialect_insert(to).from_select((*kept, *given), tx.through_key(moved))
             # Only on PostgreSQL does an insert commit by itself, so that it may arrive late.
-            if tx.dialect == "postgresql":
-                tx.change(tx.dialect_insert(to).from_select(columns, found).on_conflict_do_nothing())
-            else:
-                tx.change(sa.insert(to).from_select(columns, found))
+            if tx.dialect == "postgresql" and to is tx.tables.dead:
+                latest = {name: insert.excluded[name] for name in given}
+                insert = insert.on_conflict_do_update(index_elements=[to.c.id], set_=latest)
+            elif tx.dialect == "postgresql":
+                insert = insert.on_conflict_do_nothing()
+            tx.change(insert)
 
     def _trim_attempts(self) -> None:
         tx = self._tx
