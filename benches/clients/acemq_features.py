@@ -29,7 +29,7 @@ SMALL = 10
 """The number of children, and of earlier signals or changes, of a small input."""
 CHILDREN_PER_RECORD = 10
 """A large input has `task.count` children, and a tenth as many signals or changes."""
-CALLS = 10
+CALLS = 5
 DAY = timedelta(days=1)
 _POLL_SECONDS = 0.05
 
