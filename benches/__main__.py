@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
-from benches import backup, children, distant, growth, jobs, parts, waiting
+from benches import backup, distant, features, growth, jobs, parts
 from benches.databases import POSTGRESQL, Places
 from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import BurstMeasure, Measure, Run, run_rounds
@@ -178,6 +178,16 @@ def _growth(rounds: int, quick: bool, only: str) -> Results:
     return conclude("growth", (), runs, rounds=rounds, quick=quick, broker=broker)
 
 
+def _features(rounds: int, quick: bool, only: str) -> Results:
+    with (
+        PostgreSQL.obtain() as server,
+        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as redis,
+    ):
+        runs = _runs(features.measures(server, redis, quick=quick), rounds, only)
+        broker = f"{_version_of(server)}, {_version_of(redis)}"
+    return conclude("features", _of(features.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+
+
 def _processes_of(server: RabbitMQ, database: PostgreSQL) -> Task:
     return Task(job="", url=server.url, broker_pid=getattr(server, "pid", 0), database_pid=getattr(database, "pid", 0))
 
@@ -209,8 +219,7 @@ RUN: dict[str, Suite] = {
     "django": partial(_on_job_stores, "django", parts.in_django, parts.IN_DJANGO),
     "backup": _backup,
     "growth": _growth,
-    "waiting": partial(_on_job_stores, "waiting", waiting.measures, waiting.TARGETS),
-    "children": partial(_on_job_stores, "children", children.measures, children.TARGETS),
+    "features": _features,
 }
 
 

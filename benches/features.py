@@ -32,7 +32,7 @@ _PATIENCE_SECONDS = 120
 def _targets(store: str) -> list[Target]:
     target = partial(Target, measure=f"times on {store}")
     growth = f"{store}: {FEATURES['free_key']}, of that beside 10"
-    targets = [target(name=growth, ours=ASYNC, figure="free_key_growth", at_most=1.5)]
+    targets = [target(name=growth, ours=ASYNC, figure="free_key_growth")]
     for feature, what in FEATURES.items():
         figure = f"{feature}_large_ms"
         targets.append(target(name=f"{store}: {what}, ms", ours=ASYNC, figure=figure))

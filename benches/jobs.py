@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from importlib.util import find_spec
 
 from msgspec.structs import replace
 
@@ -52,11 +51,6 @@ OF_STEPS = (
 OF_SAGAS = (Target(name="Sagas, 200 at once", measure=SAGAS, ours=OURS, peer=DBOS, at_least=5),)
 
 _WORK = Task(job="work", queue="bench", prefetch=200, limit=10)
-
-
-def left_out() -> dict[str, str]:
-    modules = {PGQUEUER: "pgqueuer", DBOS: "dbos"}
-    return {peer: "the group bench is not installed" for peer, module in modules.items() if find_spec(module) is None}
 
 
 def run_on_store(places: Places, redis: RedisServer, client: str, store: str, task: Task) -> Figures:

@@ -1,7 +1,6 @@
 """DBOS: a backlog of workflows on its durable queue, run in this process. As sagas, each has three steps.
 
-The job `signal` measures the time from `send` to the return of `recv`. The jobs `empty` and `once` run one workflow
-of many steps or transactions.
+The jobs `empty` and `once` run one workflow of many steps or transactions.
 """
 
 import asyncio
@@ -9,7 +8,6 @@ import logging
 import os
 import sys
 import threading
-import time
 from typing import Any
 
 import msgspec
@@ -18,7 +16,7 @@ from dbos import DBOS, DBOSClient, DBOSConfig, SQLAlchemyDatasource
 from sqlalchemy import text
 
 from benches.order import new_order, now
-from benches.running import Arrivals, Figures, Meter, Task
+from benches.running import Figures, Meter, Task
 
 
 def _configure(task: Task) -> None:
@@ -30,24 +28,6 @@ def _configure(task: Task) -> None:
         "run_admin_server": False,
     }
     DBOS(config=config)
-
-
-def signal(task: Task) -> Figures:
-    _configure(task)
-    arrivals = Arrivals(task.count, task.limit)
-
-    @DBOS.workflow(name="job")
-    def handle() -> None:
-        arrivals.hit(DBOS.recv("approval", timeout_seconds=60))
-
-    DBOS.launch()
-    client = DBOSClient(system_database_url=task.url)
-    for _ in range(task.count):
-        waiting = DBOS.start_workflow(handle)
-        time.sleep(0.1)
-        client.send(waiting.workflow_id, now(), "approval")
-        waiting.get_result()
-    return {name: value for name, value in arrivals.figures().items() if name.endswith("_ms")}
 
 
 def steps(task: Task) -> Figures:
@@ -107,6 +87,6 @@ def work(task: Task) -> Figures:
 if __name__ == "__main__":
     asyncio.set_event_loop(asyncio.new_event_loop())
     given = msgspec.json.decode(sys.argv[1], type=Task)
-    job = {"signal": signal, "empty": steps, "once": steps}.get(given.job, work)
+    job = {"empty": steps, "once": steps}.get(given.job, work)
     print(msgspec.json.encode(job(given)).decode(), flush=True)
     os._exit(0)  # its threads would go on
