@@ -5,8 +5,9 @@ import inspect
 import operator
 import sys
 import typing
+import weakref
 from annotationlib import Format, ForwardRef, call_evaluate_function, get_annotations
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Hashable, Mapping
 from types import FunctionType, MethodType, SimpleNamespace, UnionType
 from typing import Any, ParamSpec, TypeAliasType, TypeIs, TypeVar
 
@@ -37,6 +38,24 @@ def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> in
         if not callable(call):
             raise
         return _ANY_ARGUMENTS  # A proxy may answer each attribute, also `__signature__`.
+
+
+def remembered[R](inspect_function: Callable[..., R], function: Callable[..., Any], *arguments: Hashable) -> R:
+    """Return `inspect_function(function, *arguments)`. For a plain function, it may be the answer of an earlier call.
+
+    A closure may be made for each call, so the number of answers is limited, and the function is not kept alive.
+    """
+    if type(function) is not FunctionType:
+        return inspect_function(function, *arguments)
+    answer: R = _answer_for(inspect_function, weakref.ref(function), arguments)
+    return answer
+
+
+@functools.lru_cache(maxsize=1024)
+def _answer_for(
+    inspect_function: Callable[..., Any], function: Callable[[], object], arguments: tuple[Any, ...]
+) -> Any:
+    return inspect_function(function(), *arguments)
 
 
 def parameter_names(function: Callable[..., Any]) -> Collection[str]:

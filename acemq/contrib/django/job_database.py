@@ -29,9 +29,9 @@ from acemq.jobs.stores.sql import followups, inserting, reading, schema, settlin
 from acemq.jobs.stores.sql.errors import kind_of
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of, notify_workers
+from acemq.jobs.stores.sql.postgresql_insert import insert_at_once, with_array_literals
 from acemq.jobs.stores.sql.results import NewStep, record_new_step
 from acemq.jobs.stores.sql.rows import PENDING, Values, to_microseconds, to_record, to_time
-from acemq.jobs.stores.sql.single_insert import insert_single, is_single
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -72,9 +72,10 @@ class DjangoJobDatabase:
         if (watcher := DIRECT_CALL_WATCHER.get()) is not None:
             for job in jobs:
                 watcher.before_django_enqueue(job.task, self._database, has_key=job.dedupe is not None)
-        if self.vendor == "postgresql" and self.clock is None and is_single(jobs):
+        if self.vendor == "postgresql" and self.clock is None:
             later = notify_later_in_django(self._database)
-            return [insert_single(self._query, self._found_tables(), jobs[0], None, self._channel, later)]
+            if stored := insert_at_once(self._query, self._found_tables(), jobs, self._now(), self._channel, later):
+                return stored
         # A dependency may be refused here. Without a savepoint, Django would then undo the caller's work.
         with self._writing(savepoint=any(job.after for job in jobs)) as tx:
             inserted = inserting.insert_and_wake(tx, jobs)
@@ -83,7 +84,7 @@ class DjangoJobDatabase:
     def _query(self, statement: sa.TextClause, values: Values) -> Sequence[Any]:
         """Django's own cursor needs no `atomic()` around one statement."""
         with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
-            cursor.execute(pyformat_text(statement, self.vendor), values)
+            cursor.execute(pyformat_text(statement, self.vendor), with_array_literals(values))
             return cursor.fetchall()
 
     def write[R](self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:
@@ -180,13 +181,17 @@ class DjangoJobDatabase:
 
     @contextmanager
     def _borrowed(self, *, writes: bool = False) -> Generator[JobTransaction]:
-        clock = self.clock or (SYSTEM if is_testing() else None)  # time_machine does not move that of a database
-        now = None if clock is None else to_microseconds(clock.now())
+        now = self._now()
         with self._connection() as connection:
             if writes and self.vendor == "sqlite":
                 # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
                 connection.execute(sa.delete(self._tables.meta).where(sa.false()))
             yield JobTransaction(connection, self._checked_tables(connection), now, is_callers=True)
+
+    def _now(self) -> int | None:
+        """Return the time, unless that of the database counts."""
+        clock = self.clock or (SYSTEM if is_testing() else None)  # time_machine does not move that of a database
+        return None if clock is None else to_microseconds(clock.now())
 
     def _checked_tables(self, connection: sa.Connection) -> JobTables:
         """Return the tables. No store is opened for Django's connections, so the first call checks them."""

@@ -5,7 +5,7 @@ A transaction is never interrupted: a cancelled caller only stops waiting for it
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Generator
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,7 @@ from acemq._drivers.sql.dialects import SQLITE, find_dialect
 from acemq._drivers.sql.errors import is_refused_login, is_server_full
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit, drop_kept_limit
-from acemq._drivers.sql.isolation import isolation_level
+from acemq._drivers.sql.isolation import begin_at, isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
@@ -81,6 +81,12 @@ class JobDatabase:
     async def run[R](self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
         return await self.to_end(self._run(work, read_only))
+
+    async def look[R](self, work: Work[R]) -> R:
+        """Run `work`, which only reads and makes no settings. On PostgreSQL, a transaction would give it nothing."""
+        if self.dialect != "postgresql" or self._of_test is not None:
+            return await self.run(work, read_only=True)
+        return await self.to_end(self._run_on_server(work, partial(begin_at, "AUTOCOMMIT")))
 
     async def run_apart[R](self, work: Work[R]) -> R:
         """Run `work` in a transaction on a new connection, in any event loop."""
@@ -156,9 +162,13 @@ class JobDatabase:
                 return work(borrow(self._of_test))
         if thread := self._reader if read_only else self.writer:
             return await thread.call(lambda file: file.run(work, read_only))
-        run = partial(run_transaction, self.engine, partial(self._begin, read_only), work)
+        return await self._run_on_server(work, partial(self._begin, read_only))
+
+    async def _run_on_server[R](
+        self, work: Work[R], begin: Callable[[sa.Connection], AbstractContextManager[object]]
+    ) -> R:
         async with asyncio.timeout(CALL_SECONDS):
-            return await self.in_turn(run)
+            return await self.in_turn(partial(run_transaction, self.engine, begin, work))
 
     @contextmanager
     def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:

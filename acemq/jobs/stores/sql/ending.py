@@ -4,6 +4,7 @@ import random
 import secrets
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 from operator import itemgetter
 from typing import Any, Literal
 from zlib import crc32
@@ -15,8 +16,17 @@ from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, needs_inspection, storable
 from acemq.jobs.stores.sql.leases import free_keys
-from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_STARTED, Row, Values, to_microseconds
-from acemq.jobs.stores.sql.tables import KEPT
+from acemq.jobs.stores.sql.rows import (
+    DELAY_VIEWS,
+    PENDING,
+    SUSPENDED,
+    UNTIL_DONE,
+    UNTIL_STARTED,
+    Row,
+    Values,
+    to_microseconds,
+)
+from acemq.jobs.stores.sql.tables import KEPT, JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
 from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome
 from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult, Progress, Restart
@@ -24,6 +34,8 @@ from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, J
 STRIPES = 16
 """Rows of the series for one minute, so that workers do not wait for each other."""
 MINUTE = 60_000_000
+_FOUND_BY_POLLS = MINUTE
+"""A suspension of this length is not announced. Its worker fetches anyway, and others learn its end from a poll."""
 
 DECIDING = (
     *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
@@ -40,6 +52,7 @@ class Ends:
         self._series: defaultdict[tuple[str, str, str, int], list[int]] = defaultdict(lambda: [0, 0, 0])
         self._attempts: list[Values] = []
         self._replaced_attempts: list[Values] = []
+        self._with_many_attempts: list[str] = []
         self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
         self._dead: list[tuple[Row, Values]] = []
         self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
@@ -64,13 +77,15 @@ class Ends:
         return crc32((row["worker"] or "").encode()) % STRIPES
 
     def end_run(self, row: Row, end: RunEnd) -> None:
-        """Record a run that has not succeeded, and make its job pending or dead."""
+        """Record a run that has not succeeded, and make its job pending or dead. `row` has `count_of_attempts`."""
         now = self._tx.now
         failure = end.failure
         due = None if end.delay is None else now + to_microseconds(end.delay)
         self.count_run(row, end.in_series)
         if end.replaces is not None:
             self._replaced_attempts.append({"job_id": row["id"], "fence": end.replaces})
+        if row["attempts"] >= ATTEMPTS_KEPT:
+            self._with_many_attempts.append(row["id"])
         self._attempts.append(
             {
                 "job_id": row["id"],
@@ -141,7 +156,8 @@ class Ends:
 
     def pend(self, row: Row, due: int, waiting: int, **changes: Any) -> None:
         """Return a job to its queue."""
-        self._tx.wakes.add(row["queue"])
+        if waiting != SUSPENDED or due < self._tx.now + _FOUND_BY_POLLS:
+            self._tx.wakes.add(row["queue"])
         same = {"id": row["id"], "attempt": row["attempt"], "interruptions": row["interruptions"]}
         nothing = dict.fromkeys(("worker", "fetch_id", "lease_until", "started_at"))
         values = {**same, **nothing, "state": PENDING, "due_at": due, "waiting": waiting, **changes}
@@ -221,8 +237,7 @@ class Ends:
         tx = self._tx
         t = self._tx.tables.attempts
         tx.delete_each(t, self._replaced_attempts)
-        # A job has had no more runs than its token says.
-        for chunk in chunks(each["job_id"] for each in self._attempts if each["fence"] > ATTEMPTS_KEPT):
+        for chunk in chunks(self._with_many_attempts):
             place = sa.func.row_number().over(partition_by=t.c.job_id, order_by=t.c.fence.desc()).label("place")
             runs = sa.select(t.c.job_id, t.c.fence, place).where(tx.by_id(t, chunk, "job_id")).subquery()
             tx.delete_each(t, tx.all(sa.select(runs.c.job_id, runs.c.fence).where(runs.c.place > ATTEMPTS_KEPT)))
@@ -267,7 +282,15 @@ def _is_half_done(tx: JobTransaction, row: Row, reason: DeadReason, failure: Fai
     return has_run or tx.first(sa.select(runs.c.fence).where(runs.c.job_id == row["id"]).limit(1)) is not None
 
 
-def lock_runs(tx: JobTransaction, ids: Iterable[str]) -> Sequence[Row]:
+def lock_runs(tx: JobTransaction, ids: Iterable[str], *more_columns: sa.Label[Any]) -> Sequence[Row]:
     """Read jobs and keep others from changing them."""
     j = tx.tables.jobs
-    return tx.lock(sa.select(*j.c[DECIDING], clock_of(tx.tables)).where(tx.by_id(j, sorted(set(ids)))).order_by(j.c.id))
+    columns = sa.select(*j.c[DECIDING], clock_of(tx.tables), *more_columns)
+    return tx.lock(columns.where(tx.by_id(j, sorted(set(ids)))).order_by(j.c.id))
+
+
+@lru_cache(maxsize=8)
+def count_of_attempts(tables: JobTables) -> sa.Label[int]:
+    """A column for a select of jobs. It spares the end of a run a statement that looks for old attempts."""
+    t = tables.attempts
+    return sa.select(sa.func.count()).where(t.c.job_id == tables.jobs.c.id).scalar_subquery().label("attempts")

@@ -97,7 +97,7 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
     for job in jobs:
         assert job.dedupe is not None
         first.setdefault((job.task, job.dedupe.key), job)
-    owners = former | _take(tx, {key: _key_row(job, tx.now) for key, job in first.items() if key not in former})
+    owners = former | _take(tx, {key: key_row(job, tx.now) for key, job in first.items() if key not in former})
     replaceable = debounce.lock_waiting(tx, jobs, owners)
     held_up = _held_up_owners(tx, first, owners)
     found: dict[str, str] = {}
@@ -108,7 +108,7 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         is_replaceable = owners[key] in replaceable and job.lock in (None, replaceable[owners[key]])
         if not is_replaceable if job.dedupe.replace else owners[key] in held_up:
             owners[key] = job.id
-            taken_over[key] = _key_row(job, tx.now)
+            taken_over[key] = key_row(job, tx.now)
         found[job.id] = owners[key]
     tx.insert_missing(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over) if key in former])
     tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
@@ -134,7 +134,7 @@ def _find_under_aliases(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[_Key
     return {key: found[old] for key, old in former if old in found}
 
 
-def _key_row(job: NewJob, now: int) -> Values:
+def key_row(job: NewJob, now: int) -> Values:
     assert job.dedupe is not None
     until = job.dedupe.until
     return {

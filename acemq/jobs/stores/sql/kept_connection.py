@@ -11,9 +11,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from acemq._drivers.sql.driver_connection import is_ended_by_server, session_id, terminate
 from acemq._drivers.sql.engines import connecting
+from acemq._drivers.sql.errors import error_code
 from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
 from acemq.jobs.stores.sql.frozen import LIMITS
-from acemq.jobs.stores.sql.rows import Row
+from acemq.jobs.stores.sql.rows import Row, to_text_array
 
 _PLANNING = {"enable_seqscan": "off", "enable_bitmapscan": "off", "plan_cache_mode": "force_generic_plan", "jit": "off"}
 """Makes plans independent of statistics. One that was made for an empty table would read all of it after a burst."""
@@ -26,6 +27,7 @@ _FOR_TRANSACTION = "SELECT " + ", ".join(
     f"set_config('{name}', '{value}', true)" for name, value in (_PLANNING | LIMITS).items()
 )
 """A pipeline takes no text with several statements."""
+_LOCK_TIMEOUT = "55P03"
 
 
 class KeptDriverConnection:
@@ -78,8 +80,9 @@ class KeptDriverConnection:
             if self._keeps:
                 return await self._query(statement, *values)
             rows = await self._query_in_transaction(statement, values)
-        except BaseException:
-            await self.close()
+        except BaseException as error:
+            if not (self._keeps and has_given_up_wait(error)):
+                await self.close()
             raise
         await self._return_to_pool()
         return rows
@@ -139,6 +142,11 @@ class KeptDriverConnection:
         await (self._driver.execute(commands, prepare=False) if self._is_psycopg else self._driver.execute(commands))
 
 
+def has_given_up_wait(error: BaseException) -> bool:
+    """Whether a statement has failed because of its `lock_timeout`. It has then written nothing."""
+    return isinstance(error, Exception) and error_code(error) == _LOCK_TIMEOUT
+
+
 async def _query_psycopg(driver: Any, statement: str, *values: Any) -> list[Row]:
     cursor = await _send_psycopg(driver, statement, values)
     return cast("list[Row]", await cursor.fetchall())
@@ -147,11 +155,6 @@ async def _query_psycopg(driver: Any, statement: str, *values: Any) -> list[Row]
 async def _send_psycopg(driver: Any, statement: str, values: Sequence[Any]) -> Any:
     psycopg = import_module("psycopg")
     cursor = psycopg.AsyncRawCursor(driver, row_factory=psycopg.rows.dict_row)
-    await cursor.execute(statement, [_array(each) if type(each) in (list, tuple) else each for each in values])
+    given = [to_text_array(each) if type(each) in (list, tuple) else each for each in values]
+    await cursor.execute(statement, given)
     return cursor
-
-
-def _array(items: Sequence[str | int]) -> str:
-    """Return the literal of an array. psycopg replaces each quote by itself, which blocks the loop for large JSON."""
-    escaped = (str(each).replace("\\", "\\\\").replace('"', '\\"') for each in items)
-    return "{" + ",".join(f'"{each}"' for each in escaped) + "}"

@@ -1,11 +1,11 @@
 """The frequent steps on PostgreSQL with an async engine, each in one round trip."""
 
+import asyncio
 import random
 from collections.abc import Sequence
 from datetime import timedelta
-from functools import lru_cache
-from itertools import groupby
-from operator import attrgetter, itemgetter
+from functools import lru_cache, partial
+from operator import itemgetter
 from typing import Any
 
 import sqlalchemy as sa
@@ -15,26 +15,18 @@ from acemq._drivers.sql.errors import error_code
 from acemq.errors import JobRefusedError, NotWaitingError
 from acemq.jobs.stores.signals import PREFIX, accept, is_progress, prefixes_to_read
 from acemq.jobs.stores.sql import postgresql_statements as sql
-from acemq.jobs.stores.sql.database import JobDatabase
+from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
-from acemq.jobs.stores.sql.groups import turn_of
-from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection
+from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection, has_given_up_wait
 from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
 from acemq.jobs.stores.sql.postgresql_fetch import FastFetches
+from acemq.jobs.stores.sql.postgresql_insert import JobBatch
 from acemq.jobs.stores.sql.results import NewStep, to_encoded
-from acemq.jobs.stores.sql.rows import (
-    Row,
-    Values,
-    maybe_microseconds,
-    to_array,
-    to_microseconds,
-    to_text,
-    to_time,
-)
+from acemq.jobs.stores.sql.rows import Row, maybe_microseconds, to_array, to_microseconds, to_time
+from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT
 from acemq.jobs.stores.sql.turns import Turns
 from acemq.jobs.values import (
-    GROUP_HEADER,
     Fetched,
     Inserted,
     JobFetchRequest,
@@ -47,13 +39,8 @@ from acemq.jobs.values import (
 )
 
 _DUPLICATE_KEY = "23505"
-_LOCK_TIMEOUT = "55P03"
 _MIN_POOL = 3
 """Smallest pool of an application of which two connections are kept."""
-
-_COMMON = [name for name in NewJob.__struct_fields__ if name not in ("id", "payload", "headers")]
-_kind_of = attrgetter(*_COMMON, "headers")
-_kind_of_grouped = attrgetter(*_COMMON)
 
 
 class FastSteps:
@@ -70,19 +57,19 @@ class FastSteps:
         self._settling = KeptDriverConnection(database, keeps=keeps)
         # On a program's engine, only the worker's connections are kept, and a settlement may wait for a lock.
         self._recording = self._inserting if is_own else self._fetching
+        self._turn_of_keys = asyncio.Lock()
+        """Jobs with dedupe keys come singly. They queue here, so that other calls wait for at most one of them."""
         self._channel = notifications.channel
         self._changes = notifications.changes
         self._can_settle = False
         self.expects_locks = False
-        """Whether `SUCCEED` has ever left out a job. Until then, the server is spared the longer statement."""
-        self._fetches = FastFetches(self._fetching, turns, self._pass_on_locks)
+        """Whether a job with a lock may have ended here. Until then, the server is spared the longer statement."""
+        self._fetches = FastFetches(self._fetching, turns, partial(self._pass_on_locks, self._fetching))
         self._stripe = random.randrange(STRIPES)
 
     def name_tables(self) -> None:
         """Write the statements. The store calls it when it opens, and knows the schema of its tables."""
         names = sql.table_names(self._layout.known())
-        self._insert = sql.INSERT.format_map(names)
-        self._insert_grouped = sql.INSERT_GROUPED.format_map(names)
         self._start = sql.START.format_map(names)
         self._succeed = sql.SUCCEED.format_map(names)
         self._succeed_and_pass_on = sql.SUCCEED_AND_PASS_ON.format_map(names)
@@ -98,21 +85,30 @@ class FastSteps:
             await each.close()
 
     async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
-        shared = {job.queue for job in jobs if GROUP_HEADER in job.headers}
-        kinds: list[Values] = []
-        end = 0
-        for _, alike in groupby(jobs, _kind_of_grouped if shared else _kind_of):
-            begin, end = end, end + len(list(alike))
-            if (job := jobs[begin]).dedupe is not None or job.lock is not None or job.after:
-                return None
-            kinds.append({"first": begin + 1, "last": end, "is_shared": job.queue in shared, **_common_values(job)})
-        ids = [job.id for job in jobs]
-        payloads = [job.payload for job in jobs]
-        tags = list({(tag, job.id) for job in jobs for tag in job.tags})
-        values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
-        statement = self._insert_grouped if shared else self._insert
-        own = ([to_text(job.headers) for job in jobs], to_array([turn_of(job.group) for job in jobs])) if shared else ()
-        return list(map(Inserted, ids)) if await self._inserting.fetch(statement, now, *values, *own) else None
+        """Jobs with a lock stay blocked until their follow-ups are handled, as `pass_on_new_locks` does."""
+        batch = JobBatch.of(jobs, now)
+        if batch is None or (batch.needs.locks and len(jobs) > ROWS_PER_STATEMENT):
+            return None
+        text, values = batch.for_own_connection(self._layout.known(), self._channel)
+        rows = await (self._insert_with_key(text, values) if batch.needs.key else self._inserting.fetch(text, *values))
+        if not rows:
+            return None
+        if (owner := rows[0]["owner"]) is not None:
+            return [Inserted(owner, was_new=False)]
+        return [Inserted(job.id) for job in jobs]
+
+    async def _insert_with_key(self, text: str, values: Sequence[Any]) -> Sequence[Row]:
+        """Returns no row if an open transaction has the key. The general step waits for that on its own connection."""
+        try:
+            async with asyncio.timeout(CALL_SECONDS), self._turn_of_keys:
+                return await self._inserting.fetch(text, *values)
+        except Exception as error:
+            if not has_given_up_wait(error):
+                raise
+            return ()
+
+    async def pass_on_new_locks(self, now: int | None) -> None:
+        await self._pass_on_locks(self._inserting, now)
 
     async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
@@ -120,9 +116,9 @@ class FastSteps:
             self._can_settle = True
         return await self._fetches.fetch(now, request)
 
-    async def _pass_on_locks(self, now: int | None) -> bool:
+    async def _pass_on_locks(self, connection: KeptDriverConnection, now: int | None) -> bool:
         """Return whether no follow-up is left for the general fetch."""
-        (row,) = await self._fetching.fetch(self._pass_on, now, self._channel)
+        (row,) = await connection.fetch(self._pass_on, now, self._channel)
         self._changes.notify(row["queues"])
         return bool(row["is_done"])
 
@@ -191,7 +187,7 @@ class FastSteps:
         except JobRefusedError, NotWaitingError:  # the general step may know a better reason
             return None
         except Exception as error:
-            if error_code(error) != _LOCK_TIMEOUT:
+            if not has_given_up_wait(error):
                 raise
             return None
         return woken[0]["queue"] if woken else None
@@ -207,24 +203,6 @@ def _results_of(outcomes: Sequence[JobOutcome]) -> tuple[object, ...]:
         return (None,) * 4  # NULL unnests to no row, and costs a driver less than an empty array.
     numbers, payloads, content_types, keeps = _columns(rows, 4)
     return to_array(numbers), payloads, content_types, to_array(keeps)
-
-
-def _common_values(job: NewJob) -> Values:
-    return {
-        "queue": job.queue,
-        "task": job.task,
-        "node": job.node,
-        "rank_key": -job.priority,
-        "content_type": job.content_type,
-        "max_attempts": job.max_attempts,
-        "max_age": maybe_microseconds(job.max_age),
-        "retry_after_crash": int(job.retry_after_crash),
-        "created_by": job.created_by,
-        "headers": to_text(job.headers),
-        "tags": to_text(job.tags),
-        "delay": to_microseconds(job.delay) if job.run_at is None else 0,
-        "run_at": maybe_microseconds(job.run_at),
-    }
 
 
 @lru_cache(maxsize=256)

@@ -6,6 +6,9 @@ The statements leave the planner one index to choose. Its statistics do not show
 stay in the partial indexes while any transaction keeps an old snapshot.
 """
 
+from functools import lru_cache
+
+import sqlalchemy as sa
 from sqlalchemy.dialects.postgresql.base import PGDialect
 
 from acemq._drivers.sql.dialects import POSTGRESQL
@@ -20,58 +23,20 @@ def table_names(tables: JobTables) -> dict[str, str]:
     return {name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)}
 
 
+@lru_cache(maxsize=16)
+def statement_for(tables: JobTables, text: str) -> sa.TextClause:
+    """Return a statement with named parameters, for a caller's transaction."""
+    return sa.text(text.format_map(table_names(tables)))
+
+
 NOW = f"(SELECT coalesce($1::bigint, {POSTGRESQL.statement_now}))"
 NAMED_NOW = f"coalesce(:given_now, {POSTGRESQL.statement_now})"
 """The statements in a caller's transaction go through SQLAlchemy or Django, and name their parameters."""
 
 HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
-TURN_IN_QUEUE = f"""(
-  SELECT 0 FROM {HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
-"""The turn of a new job without a group: null, unless its queue has jobs that take turns."""
 
-
-def _inserting(headers: str, turn: str) -> str:
-    """Return an insert with these expressions for the headers and the turn of each job."""
-    return f"""
-WITH kind AS MATERIALIZED (
-  SELECT *, greatest(now + delay, run_at) AS due
-  FROM {NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
-    node text, rank_key smallint, content_type text, max_attempts int, max_age bigint, retry_after_crash smallint,
-    created_by text, headers text, tags text, delay bigint, run_at bigint, is_shared bool)
-  WHERE NOT EXISTS (SELECT FROM {{done}} WHERE id = ANY ($3::text[]))
-    AND NOT EXISTS (SELECT FROM {{dead}} WHERE id = ANY ($3::text[]))),
-new_subqueue AS (
-  INSERT INTO {{subqueue_rows}} (queue, task, node, rank_key, nonce)
-  SELECT queue, task, node, rank_key, random() * 2 ^ 62 FROM kind k
-  WHERE (SELECT 1 FROM {{subqueue_rows}}
-    WHERE (queue, task, node, rank_key) = (k.queue, k.task, k.node, k.rank_key) AND nonce >= 0 LIMIT 1) IS NULL
-  GROUP BY queue, task, node, rank_key),
-tag AS (
-  INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[]) WHERE EXISTS (SELECT FROM kind)),
-stored AS (
-  INSERT INTO {{jobs}} (id, payload, queue, task, node, rank_key, content_type, max_attempts, max_age,
-    retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting,
-    state, turn)
-  SELECT unnest(($3::text[])[first:last]), unnest(($4::text[])[first:last]), queue, task, node, rank_key, content_type,
-    max_attempts, max_age, retry_after_crash, created_by, {headers}, tags, now, due, due, due,
-    (due > now)::int, 0, {turn}
-  FROM kind)
-SELECT CASE WHEN $5::text IS NOT NULL THEN pg_notify($5, queue)::text END FROM kind GROUP BY queue"""
-
-
-_TURN_OF_KIND = TURN_IN_QUEUE.replace("{queue}", "kind.queue")
-
-INSERT = _inserting("headers", _TURN_OF_KIND)
-"""Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays.
-
-It stores nothing and returns no row if one of the jobs has ended: the network may deliver it after a second try."""
-
-INSERT_GROUPED = _inserting(
-    "unnest(($8::text[])[first:last])",
-    f"""unnest(CASE WHEN is_shared THEN ($9::text::bigint[])[first:last]
-      ELSE array_fill({_TURN_OF_KIND}::bigint, ARRAY[last - first + 1]) END)""",
-)
-"""An insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
+WAIT_BRIEFLY = "set_config('lock_timeout', '20ms', true) IS NOT NULL"
+"""A condition for a statement on a shared connection, which must not wait for a caller's open transaction."""
 
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""
@@ -250,6 +215,15 @@ renewed AS (
 SELECT number FROM held"""
 """Returns the numbers of the recorded steps, from 1. It shares its connection, so it leaves out a locked job."""
 
+RECORD_NEW_STEP = """
+WITH held AS MATERIALIZED (
+  SELECT id, attempt > 1 OR interruptions > 0 AS has_failed FROM {jobs}
+  WHERE id = :job_id AND fence = :run AND state + 0 = 2 FOR UPDATE),
+renewed AS (UPDATE {jobs} SET attempt = 1, interruptions = 0 WHERE id = (SELECT id FROM held WHERE has_failed))
+INSERT INTO {steps} (job_id, name, payload, content_type) SELECT id, :name, :payload, :content_type FROM held
+RETURNING 1"""
+"""Records a step in its own transaction, and returns a row if the run has the job. It fails if the step is there."""
+
 STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
 
 WAIT = f"""
@@ -260,7 +234,7 @@ FROM {{steps}} WHERE job_id = $2 AND name ^@ $3::text"""
 WAKE = f"""
 WITH job AS MATERIALIZED (
   SELECT id FROM {{jobs}} WHERE id = $2 AND state + 0 = 0 AND waiting + 0 = 4
-    AND set_config('lock_timeout', '20ms', true) IS NOT NULL FOR UPDATE SKIP LOCKED),
+    AND {WAIT_BRIEFLY} FOR UPDATE SKIP LOCKED),
 stored AS (
   INSERT INTO {{steps}} (job_id, name, payload, content_type) SELECT id, $3, $4, $5 FROM job
   ON CONFLICT DO NOTHING RETURNING job_id),

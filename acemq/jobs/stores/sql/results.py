@@ -7,7 +7,9 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
+from acemq._drivers.sql.compiled import execute_compiled
 from acemq.jobs.stores.signals import is_progress
+from acemq.jobs.stores.sql.postgresql_statements import RECORD_NEW_STEP, statement_for
 from acemq.jobs.stores.sql.rows import RUNNING, Row, Values, sorted_ids
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
@@ -66,6 +68,9 @@ def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: b
 
 def record_new_step(tx: JobTransaction, step: NewStep) -> bool:
     """Record a step in its own transaction, which must not commit if another one has recorded it."""
+    if tx.dialect == "postgresql":
+        values = {**_row_of(step), "run": step.job.fence}
+        return execute_compiled(tx.connection, statement_for(tx.tables, RECORD_NEW_STEP), values).first() is not None
     j = tx.tables.jobs
     with latest_rows(tx.connection):
         rows = tx.lock(_select_run(tx, step.job))

@@ -213,3 +213,13 @@ def sorted_ids(ids: Sequence[str]) -> list[str]:
 def to_array(values: Sequence[str | int | None]) -> str:
     """Return PostgreSQL's literal for numbers or ids. Drivers test the class of each element, which is slow."""
     return f"{{{msgspec.json.encode(values).decode()[1:-1]}}}"
+
+
+def to_text_array(items: Sequence[str | int | None]) -> str:
+    """Return the literal for any texts. psycopg replaces each quote by itself, which blocks the loop for large JSON."""
+    return "{" + ",".join(["NULL" if each is None else _quoted(str(each)) for each in items]) + "}"
+
+
+def _quoted(text: str) -> str:
+    escaped = text.replace("\\", "\\\\").replace('"', '\\"')
+    return f'"{escaped}"'

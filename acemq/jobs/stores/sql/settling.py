@@ -13,7 +13,7 @@ from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_reasons import as_stored
 from acemq.jobs.stores.sql import fetching
 from acemq.jobs.stores.sql.duplicates import put_off_ends
-from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
+from acemq.jobs.stores.sql.ending import DECIDING, Ends, count_of_attempts, lock_runs
 from acemq.jobs.stores.sql.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
 from acemq.jobs.stores.sql.single_finish import finish_plain_job
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -33,7 +33,9 @@ from acemq.jobs.values.schedules import NODE_TIMEOUT
 
 
 def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
-    rows = {FencedId(row["id"], row["fence"]): row for row in lock_runs(tx, (each.job.id for each in outcomes))}
+    more_columns = [] if all(isinstance(each, Succeed) for each in outcomes) else [count_of_attempts(tx.tables)]
+    locked = lock_runs(tx, (each.job.id for each in outcomes), *more_columns)
+    rows = {FencedId(row["id"], row["fence"]): row for row in locked}
     ends = Ends(tx)
     awaited = [(each.job.id, name) for each in outcomes if isinstance(each, Snooze) for name in each.unless]
     # The signals are read after the lock, so that a later one finds the job suspended.
@@ -121,7 +123,7 @@ def _facts_of(row: Row, now: int) -> RunFacts:
 
 def recover(tx: JobTransaction, most: int) -> Recovered:
     j = tx.tables.jobs
-    columns = [j.c[name] for name in DECIDING]
+    columns = [*j.c[DECIDING], count_of_attempts(tx.tables)]
     # `lease_until` is set while a job is fetched or running. The first condition is that of the index.
     is_lost = (j.c.state > sa.literal_column("0")) & (j.c.lease_until < tx.now)
     lost = tx.lock(sa.select(*columns).where(is_lost).order_by(j.c.lease_until, j.c.id).limit(most), skip=True)

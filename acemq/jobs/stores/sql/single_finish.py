@@ -2,16 +2,12 @@
 
 import secrets
 import time
-from functools import lru_cache
-
-import sqlalchemy as sa
 
 from acemq._drivers.sql.compiled import execute_compiled
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.sql.ending import stripe_of_caller
-from acemq.jobs.stores.sql.postgresql_statements import FINISH, table_names
+from acemq.jobs.stores.sql.postgresql_statements import FINISH, statement_for
 from acemq.jobs.stores.sql.rows import to_microseconds
-from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Succeed
 
@@ -30,12 +26,7 @@ def finish_plain_job(tx: JobTransaction, done: Succeed) -> bool:
         "result_type": done.result and done.result.value.content_type,
         "keep": done.result and to_microseconds(done.result.keep),
     }
-    ended = execute_compiled(tx.connection, _statement(tx.tables), values).first()
+    ended = execute_compiled(tx.connection, statement_for(tx.tables, FINISH), values).first()
     if ended is not None and ended.lock_key is not None:
         tx.wakes.add(ANY_QUEUE)
     return ended is not None
-
-
-@lru_cache(maxsize=8)
-def _statement(tables: JobTables) -> sa.TextClause:
-    return sa.text(FINISH.format(**table_names(tables)))

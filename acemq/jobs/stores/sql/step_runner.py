@@ -134,6 +134,12 @@ class Runner:
         await self._ensure_open()
         return await self._transact(work, read_only=True)
 
+    async def look[R](self, work: Callable[[JobTransaction], R]) -> R:
+        """Like `read`, for work that makes no settings either. It may run without a transaction."""
+        await self._ensure_open()
+        result, _ = await self._retry(lambda: self.database.look(partial(self._work, work)))
+        return result
+
     def run_apart[R](self, work: Callable[[JobTransaction], R]) -> R:
         """Run `work` once on a new connection, in a thread without an event loop."""
         self._check_not_closed()

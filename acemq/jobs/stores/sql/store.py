@@ -2,8 +2,9 @@
 
 import os
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from copy import deepcopy
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import cast
 
@@ -33,7 +34,7 @@ from acemq._util.aio.no_loop import run_at_once
 from acemq._util.deferred import DeferrableStore
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.security import CredentialsSource, Tls
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.stores.cancelled import purge_cancelled
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.deaths import Deaths
@@ -62,6 +63,7 @@ from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.duplicates import OpenDuplicates
 from acemq.jobs.stores.sql.joined_store import Join, JoinedStore
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
+from acemq.jobs.stores.sql.postgresql_insert import insert_for_caller
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
     MAX_SHARED_STEPS,
@@ -73,8 +75,7 @@ from acemq.jobs.stores.sql.results import (
     result_of_each,
     steps_of_each,
 )
-from acemq.jobs.stores.sql.rows import to_microseconds
-from acemq.jobs.stores.sql.single_insert import insert_for_caller
+from acemq.jobs.stores.sql.rows import to_microseconds, to_time
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -206,7 +207,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
     def _shared_read[K, R](self, read: Callable[[JobTransaction, Sequence[K]], list[R]]) -> SharedCalls[K, R]:
         """Callers that wait for many jobs must not take a connection for each, as the worker needs them too."""
-        return SharedCalls(lambda ids: self._runner.read(lambda tx: read(tx, ids)), reading.MAX_SHARED_READS)
+        return SharedCalls(lambda ids: self._runner.look(lambda tx: read(tx, ids)), reading.MAX_SHARED_READS)
 
     # Setup
 
@@ -265,8 +266,13 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def _insert_now(self, jobs: Sequence[NewJob]) -> list[Inserted]:
         fast = self._runner.fast
         done = None if fast is None else await self._runner.run_fast(partial(fast.insert, jobs=jobs))
-        if done is None:
+        if fast is None or done is None:
             return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs))
+        if not done[0].was_new:  # Only a lone job can be a duplicate here.
+            return done
+        if any(job.lock is not None for job in jobs):
+            with suppress(StoreError):  # The jobs are stored, and the next fetch passes their locks on.
+                await self._runner.run_fast(fast.pass_on_new_locks)
         self._notifications.changes.notify({job.queue for job in jobs})
         return done
 
@@ -353,7 +359,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         return self._runner.run_apart(partial(leases.standby_heartbeat, heartbeat=heartbeat))
 
     async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
-        return await self._runner.read(partial(leases.watch, worker=worker, queues=queues))
+        return await self._runner.look(partial(leases.watch, worker=worker, queues=queues))
 
     async def unregister(self, worker: str) -> None:
         await self._runner.run(partial(leases.unregister, worker=worker))
@@ -384,8 +390,14 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
     async def _read_steps_now(self, ids: Sequence[str]) -> list[dict[str, EncodedResult]]:
         if (fast := self._runner.fast) is None:
-            return steps_of_each(ids, await self._runner.read(partial(read_steps, ids=ids)))
+            return steps_of_each(ids, await self._runner.look(partial(read_steps, ids=ids)))
         return steps_of_each(ids, await self._runner.run_fast(lambda _: fast.steps(ids)))
+
+    async def now(self) -> datetime:
+        return to_time(await self._runner.look(lambda tx: tx.now))
+
+    async def key_holder(self, task: str, key: str) -> str | None:
+        return await self._runner.look(partial(reading.key_holder, task=task, key=key))
 
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return (await self._read_attempts([job_id]))[0]  # each run of a saga reads them
@@ -442,10 +454,25 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
         `False`: the run has lost the job, and the transaction should be rolled back.
         """
-        return await self._runner.join(within, partial(_finish, done=done))
+        return await self._runner.join(within, partial(self._finish, done=done))
 
     def finish_in_sync(self, within: SyncTransaction, done: Succeed) -> bool:
-        return self._runner.join_sync(within, partial(_finish, done=done))
+        return self._runner.join_sync(within, partial(self._finish, done=done))
+
+    def _finish(self, tx: JobTransaction, done: Succeed) -> bool:
+        if is_borrowed(tx.connection.engine):
+            raise ConfigurationError(
+                "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
+            )
+        with latest_rows(tx.connection):
+            if is_done := settling.finish(tx, done):
+                # After a rollback, a commit would let the job succeed without its work.
+                refuse_commit_after_rollback(tx.connection)
+        if (fast := self._runner.fast) is not None and ANY_QUEUE in tx.wakes:
+            # The job had a lock. This worker fetches after its settlement and passes it on, so no other need wake.
+            fast.expects_locks = True
+            tx.notified.add(ANY_QUEUE)
+        return is_done
 
     async def recover(self, most: int) -> Recovered:
         if self.name == "postgresql":
@@ -470,7 +497,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
 
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         purged = await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))
-        if (now := await self._runner.read(lambda tx: tx.now)) >= self._next_repair:
+        if (now := await self._runner.look(lambda tx: tx.now)) >= self._next_repair:
             self._next_repair = now + subqueues.REPAIR_INTERVAL
             used = await self._runner.read(subqueues.in_use)  # apart, so that SQLite's writers need not wait
             await self._runner.run(partial(subqueues.repair, used=used))
@@ -479,18 +506,6 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         if retention.cancelled is None:
             return purged
         return await purge_cancelled(SqlCancelledJobs(self._runner, retention.cancelled, now), purged, most)
-
-
-def _finish(tx: JobTransaction, done: Succeed) -> bool:
-    if is_borrowed(tx.connection.engine):
-        raise ConfigurationError(
-            "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
-        )
-    with latest_rows(tx.connection):
-        if is_done := settling.finish(tx, done):
-            # After a rollback, a commit would let the job succeed without its work.
-            refuse_commit_after_rollback(tx.connection)
-        return is_done
 
 
 def _release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:

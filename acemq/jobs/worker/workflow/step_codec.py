@@ -1,9 +1,11 @@
 """The results of steps: those of any function, and the handles of jobs that the step has enqueued."""
 
 from collections.abc import Callable
+from functools import partial
+from types import MethodType
 from typing import Any, get_args, get_origin
 
-from acemq._util.inspection import without_alias
+from acemq._util.inspection import remembered, without_alias
 from acemq.errors import EncodeError, FatalError
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.tasks.child_records import pack_handles, unpack_handles, with_handles
@@ -18,9 +20,7 @@ class StepCodec:
 
     def __init__(self, name: str, call: Callable[..., object], runtime: JobRuntime) -> None:
         """Raises `HandlerTypeError` if nothing can be decoded by the return annotation."""
-        classes = (JobHandle, *runtime.handle_makers)
-        kind = result_type(call, *classes)
-        self.kind: object = Any if _is_for_handles(kind, classes) else kind
+        self.kind = remembered(_kind_of, _function_of(call), JobHandle, *runtime.handle_makers)
         self._codec = ResultCodec(self.kind, runtime.codecs)
         self._what = f"the result of step {name!r}"
         self._runtime = runtime
@@ -52,6 +52,18 @@ class StepCodec:
     def decode(self, encoded: EncodedResult) -> Any:
         value = self._codec.decode(encoded, self._what)
         return unpack_handles(value, self._runtime) or value
+
+
+def _function_of(call: Callable[..., object]) -> Callable[..., object]:
+    """Each step has a `partial` or a bound method of its own, but their function stays the same."""
+    while isinstance(call, partial):
+        call = call.func
+    return call.__func__ if isinstance(call, MethodType) else call
+
+
+def _kind_of(function: Callable[..., object], *classes: type) -> object:
+    kind = result_type(function, *classes)
+    return Any if _is_for_handles(kind, classes) else kind
 
 
 def are_handles(value: Any) -> bool:

@@ -439,6 +439,17 @@ class Harness(TestCase):
             with self.assertNumQueries(1):
                 pack.enqueue("fast")
 
+    def test_a_job_with_options_and_its_duplicate_take_one_statement_each_on_postgresql(self):
+        if connection.vendor == "postgresql":
+            pack.enqueue("checks the tables")
+            label = '{a, "b"} \\ 100 %s'
+            once = with_options(pack, lock=label, group=label, tags=[label], dedupe=Dedupe(label, until=Until.DONE))
+            with mock.patch.object(_Borrowed, "execute", side_effect=AssertionError), self.assertNumQueries(2):
+                assert once.enqueue(label).id == once.enqueue("again").id
+            with TaskHarness() as harness:
+                harness.run()
+            assert sorted(labels()) == ["checks the tables", label]
+
 
 class Commits(TransactionTestCase):
     def leave_a_job(self):

@@ -100,6 +100,26 @@ async def test_the_commit_of_a_plain_job_wakes_a_worker_of_this_process_that_can
     assert await waiting
 
 
+async def test_a_step_locks_its_job_and_is_recorded_in_one_statement_unless_its_run_has_lost_the_job(url, opened):
+    bench, plain = await opened(url), sync_engine(url, poolclass=sa.NullPool)
+    await bench.add()
+    lost = await bench.run_one()
+    await bench.fail(lost, SECOND)
+    await bench.forward(SECOND)
+    run, result = await bench.run_one(), EncodedResult("1", "application/json")
+    with plain.begin() as connection:
+        assert not bench.store.record_step_in_sync(connection, lost, "stale", result)
+    with plain.begin() as connection:
+        with statements_of(plain) as sent:
+            assert bench.store.record_step_in_sync(connection, run, "book", result)
+        assert execute(url, "SELECT id FROM acemq_jobs FOR UPDATE SKIP LOCKED") == []
+    assert len(sent) == 1
+    with pytest.raises(sa.exc.IntegrityError), plain.begin() as connection:
+        bench.store.record_step_in_sync(connection, run, "book", result)
+    assert await bench.store.steps(run.id) == {"book": result}
+    assert (await bench.get(run)).attempt == 1
+
+
 async def test_a_run_ends_with_its_result_in_one_statement_unless_it_has_lost_its_job(engine, opened):
     bench = await opened(engine)
     await bench.add()

@@ -2,6 +2,8 @@
 
 import asyncio
 from contextlib import closing, suppress
+from datetime import timedelta
+from functools import partial
 
 import pytest
 import sqlalchemy as sa
@@ -19,6 +21,7 @@ from acemq.jobs.values import (
     Requeue,
     Retention,
     Retry,
+    Snooze,
     Succeed,
     Until,
 )
@@ -203,6 +206,39 @@ async def test_a_step_is_recorded_in_one_round_trip_also_after_a_failure(counted
     assert set(await bench.store.steps(run.id)) == {"first", "second", "third"}
 
 
+@pytest.mark.parametrize("cluster_url", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("driver", ["postgresql+asyncpg", "postgresql+psycopg"])
+async def test_a_plain_read_takes_one_round_trip(counted, opened, driver):
+    url, trips = counted
+    bench = await opened(changed(url, drivername=driver), clock=None)
+    store, (job,) = bench.store, await bench.add()
+    for read in (store.now, partial(store.state_of_job, job), partial(store.results, [job])):
+        for _ in range(8):  # psycopg prepares a statement at its sixth use.
+            before = len(trips)
+            await read()
+        assert len(trips) - before == 1
+
+
+async def test_old_attempts_are_looked_for_only_when_a_job_has_too_many(cluster_url, opened, monkeypatch):
+    monkeypatch.setattr("acemq.jobs.stores.sql.ending.ATTEMPTS_KEPT", 2)
+    bench, searches, counts = await opened(cluster_url, clock=None), [], []
+
+    def note(connection, cursor, statement, *rest):
+        if "row_number() OVER" in statement and "job_attempts" in statement:
+            searches.append(statement)
+
+    await bench.add()
+    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    try:
+        for _ in range(4):
+            run = await bench.run_one()
+            assert await bench.store.settle([Snooze(job=run, delay=timedelta())]) == [True]
+            counts.append((len(searches), len(await bench.store.attempts(run.id))))
+    finally:
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+    assert counts == [(0, 1), (0, 2), (1, 2), (2, 2)]
+
+
 async def trips_of_one_job(bench, trips, name):
     store, used = bench.store, {}
 
@@ -229,7 +265,7 @@ async def trips_of_one_job(bench, trips, name):
 @pytest.mark.parametrize(
     ("cluster_url", "expected"),
     [
-        ("postgresql", {"dedupe": 7, "lock": 11, "result": 1, "get": 3}),
+        ("postgresql", {"dedupe": 1, "lock": 2, "result": 1, "get": 1}),
         ("mariadb", {"insert": 4, "dedupe": 5, "lock": 8, "fetch": 5, "start": 5, "idle": 3, "result": 6, "get": 3}),
     ],
     indirect=["cluster_url"],
