@@ -63,6 +63,8 @@ _TAKE_KEY = _NEW_KEY + " ON CONFLICT DO NOTHING RETURNING 1)"
 _TAKE_KEY_BRIEFLY = f"""{_NEW_KEY} WHERE {WAIT_BRIEFLY}
   ON CONFLICT DO NOTHING RETURNING set_config('lock_timeout', NULL, true))"""
 """The time limit ends with the key, as the commit may have to wait for others that notify."""
+_KIND_WITH_KEY = "kind AS MATERIALIZED (SELECT * FROM given WHERE EXISTS (SELECT FROM keyed))"
+"""With a join, the planner would expect so many rows that it compiles the statement, which takes 100 ms."""
 
 _TAGS = """tag AS (
   INSERT INTO {tags} (tag, job_id)
@@ -196,7 +198,7 @@ def _common_values(job: NewJob) -> Values:
 
 def _statement(tables: JobTables, needs: _Needs, notify: str, *, kinds: str, take_key: str) -> sa.TextClause:
     if needs.key:
-        parts = [f"given AS MATERIALIZED ({kinds})", take_key, "kind AS (SELECT given.* FROM given, keyed)"]
+        parts = [f"given AS MATERIALIZED ({kinds})", take_key, _KIND_WITH_KEY]
     else:
         parts = [f"kind AS MATERIALIZED ({kinds})"]
     parts.append(_SUBQUEUES)

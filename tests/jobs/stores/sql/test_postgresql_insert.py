@@ -112,6 +112,19 @@ async def test_an_ordinary_job_or_its_duplicate_adds_one_statement_to_a_transact
     assert len(sent) == len(jobs) + 2
 
 
+async def test_the_planner_expects_too_little_work_to_compile_the_statement(url, engine, opened):
+    """A caller's transaction has PostgreSQL's default of `jit_above_cost`, which is 100,000."""
+    bench, calls = await opened(url), []
+    async with engine.begin() as connection:
+        await bench.store.insert_in(connection, [bench.job()])
+        sa.event.listen(connection.sync_connection, "before_cursor_execute", lambda *call: calls.append(call[2:4]))
+        for options in OPTIONS.values():
+            await bench.store.insert_in(connection, [bench.job(**options)])
+            statement, values = calls[-1]
+            plan = (await connection.exec_driver_sql(f"EXPLAIN (FORMAT JSON) {statement}", values)).scalar_one()
+            assert plan[0]["Plan"]["Total Cost"] < 10_000
+
+
 async def test_a_key_that_has_expired_is_taken_over_and_then_found_in_one_statement(url, engine, sent, opened):
     bench = await opened(url)
     first, second, third = (bench.job(dedupe=Dedupe("k", HOUR)) for _ in range(3))
