@@ -275,7 +275,8 @@ def insert_at_once(
 
 def with_array_literals(values: Values) -> Values:
     """Return the parameters for any driver but asyncpg."""
-    return {name: to_text_array(value) if type(value) is list else value for name, value in values.items()}
+    arrays = (name for name in values if isinstance(values[name], list))
+    return values | {name: to_text_array(values[name]) for name in arrays}
 
 
 def _execute(connection: sa.Connection, statement: sa.TextClause, values: Values) -> Iterable[Any]:
