@@ -167,17 +167,25 @@ class Runner:
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
 
     async def _transact[R](self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
-        result, tx = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
+        step = partial(self._work, work, has_own_settings=not read_only)
+        result, tx = await self._retry(lambda: self.database.run(step, read_only=read_only))
         self.notifications.changes.notify(tx.wakes)
         self._deaths.announce(tx.deaths)
         return result
 
     def _work[R](
-        self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
+        self,
+        work: Callable[[JobTransaction], R],
+        connection: sa.Connection,
+        *,
+        is_callers: bool = False,
+        has_own_settings: bool = False,
     ) -> tuple[R, JobTransaction]:
         is_opening = not (self._is_open or is_callers)
         tables = self._layout.known() if is_opening else self._layout.tables(connection)
-        tx = JobTransaction(connection, tables, self.given_now(), is_callers=is_callers)
+        tx = JobTransaction(
+            connection, tables, self.given_now(), is_callers=is_callers, has_own_settings=has_own_settings
+        )
         result = work(tx)
         if tx.followups:
             followups.conclude(tx)
