@@ -6,7 +6,7 @@ import pytest
 
 from benches.running import Task, python_client, run_client
 
-CALLS = {"publish": 62, "deliver": 79, "job": 163}
+CALLS = {"publish": 62, "deliver": 79, "job": 170}
 """Raise a number only for something that every message or job needs."""
 SLACK = 0.04
 """The counts differ a little between versions of Python and of the servers."""

@@ -120,8 +120,8 @@ needs AS MATERIALIZED (
 """Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
 count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
 A group rate, whose tasks are in `$15`, has it only if the queue has stored holds. Until then, the start refuses the
-jobs beyond the rate, and stores the first hold. Nor does it take jobs if follow-ups are stored,
-unless `$17` says that they have just been handled.
+jobs beyond the rate, and stores the first hold. Stored follow-ups have that effect too, unless `$17` says that they
+have just been handled.
 
 `$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
 was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`.
@@ -201,21 +201,16 @@ class Depths:
     """
 
     def __init__(self) -> None:
-        self._shares: dict[tuple[str, ...], dict[str, float]] = {}
-        """For the queues of a request, the part of its limit that each sub-queue has needed."""
+        self._shares: dict[str, float] = {}
+        """The part of the limit that each sub-queue has needed."""
 
-    def learn(self, request: JobFetchRequest, needs: str | None) -> None:
-        needed: dict[str, int] = msgspec.json.decode(needs or "{}")
-        before = self._shares.get(request.queues, {})
-        self._shares[request.queues] = {
-            subqueue: max(count / request.most, before.get(subqueue, 0) * _DEPTH_DECAY)
-            for subqueue, count in needed.items()
-        }
+    def learn(self, needs: str, most: int) -> None:
+        needed: dict[str, int] = msgspec.json.decode(needs)
+        before = self._shares
+        self._shares = {name: max(count / most, before.get(name, 0) * _DEPTH_DECAY) for name, count in needed.items()}
 
-    def to_text(self, request: JobFetchRequest) -> str | None:
-        shares = self._shares.get(request.queues, {})
-        most = request.most * _DEPTH_FACTOR
-        return to_text({subqueue: int(share * most) + _SPARE_DEPTH for subqueue, share in shares.items()})
+    def to_text(self, most: int) -> str | None:
+        return to_text({name: int(share * most * _DEPTH_FACTOR) + _SPARE_DEPTH for name, share in self._shares.items()})
 
 
 class FastFetches:
@@ -232,17 +227,18 @@ class FastFetches:
         """The queues of the requests whose last fetch has found groups."""
         self._bookmarks = Bookmarks()
         self._floors = Floors()
-        self._depths = Depths()
+        self._depths: dict[tuple[str, ...], Depths] = {}
+        """The depths for the queues of each request that has found jobs in several sub-queues."""
 
     def name_tables(self, names: Mapping[str, str]) -> None:
         self._fetch = FETCH.format_map(names)
         self._fetch_in_turns = FETCH_IN_TURNS.format_map(names)
         self._find_writers = find_writers(names["jobs"])
 
-    async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
+    def fetch(self, now: int | None, request: JobFetchRequest) -> Awaitable[Fetched | None]:
         if request.queues in self._shared:
-            return await self._fetch_turns(now, request)
-        return await self._fetch_oldest(now, request, has_passed_on=False)
+            return self._fetch_turns(now, request)
+        return self._fetch_oldest(now, request, has_passed_on=False)
 
     async def _fetch_oldest(self, now: int | None, request: JobFetchRequest, *, has_passed_on: bool) -> Fetched | None:
         bookmarks = self._bookmarks.to_text()
@@ -303,10 +299,13 @@ class FastFetches:
 
     async def _run(self, statement: str, request: JobFetchRequest, values: Sequence[object], *own: object) -> list[Row]:
         """`values` are the parameters that both statements have before the depths."""
-        rows = await self._connection.fetch(statement, *values, self._depths.to_text(request), *own)
+        depths = self._depths.pop(request.queues, None)
+        rows = await self._connection.fetch(statement, *values, depths and depths.to_text(request.most), *own)
         if rows[0]["is_too_shallow"]:
             rows = await self._connection.fetch(statement, *values, None, *own)
-        self._depths.learn(request, rows[0]["needs"])
+        if needs := rows[0]["needs"]:
+            depths = self._depths[request.queues] = depths or Depths()
+            depths.learn(needs, request.most)
         return rows
 
 

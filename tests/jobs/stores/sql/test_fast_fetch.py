@@ -26,9 +26,9 @@ def depths(monkeypatch):
     asked = []
     to_text = Depths.to_text
 
-    def noting(self, request):
-        text = to_text(self, request)
-        asked.append(json.loads(text or "{}"))
+    def noting(self, most):
+        text = to_text(self, most)
+        asked.append(json.loads(text))
         return text
 
     monkeypatch.setattr(Depths, "to_text", noting)
