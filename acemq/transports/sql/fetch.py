@@ -10,6 +10,7 @@ import msgspec
 import sqlalchemy as sa
 from msgspec.structs import replace
 
+from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.dialects import Dialect
 from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Row, Statements, decode_text
@@ -177,7 +178,7 @@ def _fetch_by_arrays(
     if request.floor is not None:
         statement = statements["fetch_from_floor"]
         parameters |= _floor_parameters(request, request.floor)
-    found = connection.execute(statement, parameters).all()
+    found = execute_compiled(connection, statement, parameters).all()
     at, topology, due, due_in, table_bytes, taken.table_version, taken.seconds = found[0][:7]
     statements.note_size(table_bytes)
     taken.topology_version = topology or NO_TOPOLOGY

@@ -13,6 +13,7 @@ from typing import Any
 import msgspec
 import sqlalchemy as sa
 
+from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.dialects import Dialect
 from acemq._drivers.sql.errors import error_text
 from acemq._drivers.sql.idle_limit import with_idle_limit
@@ -91,7 +92,7 @@ def settle(
             "headers": empty_if_default([each.headers for each in commands], None),
             "properties": empty_if_default([each.properties for each in commands], None),
         }
-        return {row[0] for row in connection.execute(statements["settle"], parameters)}
+        return {row[0] for row in execute_compiled(connection, statements["settle"], parameters).all()}
     accepted = all(each.delay is None for each in commands)
     if accepted and dialect.name == "sqlite":
         # One text for the whole list, so that the statement does not depend on its length.
