@@ -101,10 +101,16 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             await self.exclusive.release(self.queue_id)
 
     def release(self, lease: DeliveryHandle, *, has_failed: bool = False) -> None:
-        if self._needs_room or has_failed or not self._parts.wake_ups.is_notified:
+        if has_failed or self._fetches_after_release():
             super().release(lease, has_failed=has_failed)
-        else:  # A fetch would find nothing, unless a notification wakes the loop.
+        else:
             self.held.pop(lease, None)
+
+    def _fetches_after_release(self) -> bool:
+        """Whether the room of one more delivery is a reason to wake the fetch loop."""
+        if self._needs_room:
+            return self._prefetch - len(self.held) + 1 >= self._least_room
+        return not self._parts.wake_ups.is_notified  # A fetch would find nothing, unless a notification wakes the loop.
 
     def _lose(self, leases: Iterable[DeliveryHandle], by: LostBy) -> None:
         super()._lose(leases, by)

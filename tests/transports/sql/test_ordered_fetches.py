@@ -6,6 +6,7 @@ import pytest
 from sqlalchemy import Engine, event
 
 import acemq
+from acemq.transports.sql.subscription import Subscription
 from tests.support.waiting import until
 
 FETCH = "SELECT 1 FROM acemq_exclusive WHERE queue_id = 1 AND holder"
@@ -78,3 +79,24 @@ async def test_a_busy_partition_lets_new_messages_gather_until_it_has_few_left(t
             await until(lambda: len(handled) == 12)
     assert handled == list(range(12))
     assert sum(FETCH in each for each in statements) <= 7
+
+
+async def test_an_acknowledgement_that_leaves_too_little_room_does_not_wake_the_fetch_loop(tmp_path, monkeypatch):
+    turns, turns_before = [], {}
+    fetch_once = Subscription._fetch_once
+
+    async def count_turn(subscription):
+        turns.append(subscription)
+        await fetch_once(subscription)
+
+    async def handle(number: int) -> None:
+        turns_before[number] = len(turns)
+
+    monkeypatch.setattr(Subscription, "_fetch_once", count_turn)
+    async with acemq.connect(f"sqlite:///{tmp_path}/broker.db") as mq:
+        ledger = await mq.ordered("ledger", int).partitions(1).keyed_by(str).declare()
+        await ledger.send_many(range(96))
+        async with ledger.consume(handle, prefetch=32):
+            await until(lambda: len(turns_before) == 96)
+    # A fetch takes two turns: one that fetches, and one that finds no room. A timer or a poll can add a few.
+    assert turns_before[63] - turns_before[0] < 32
