@@ -182,9 +182,11 @@ FROM first, passed
 
 -- settle
 -- If all messages are acknowledged, the arrays from `delays` on are empty. A single fetch id holds for all.
+-- The subquery hides the length of `seqs`. Otherwise PostgreSQL would plan each call for a few messages anew, which takes
+-- several times as long as running it.
 WITH command AS (
   SELECT seq, coalesce(fetch_id, (CAST(:fetch_ids AS text[]))[1]) AS fetch_id, delay, headers, properties
-  FROM unnest(CAST(:seqs AS bigint[]), CAST(:fetch_ids AS text[]), CAST(:delays AS bigint[]),
+  FROM unnest((SELECT CAST(:seqs AS bigint[])), CAST(:fetch_ids AS text[]), CAST(:delays AS bigint[]),
               CAST(:headers AS text[]), CAST(:properties AS text[]))
     AS command (seq, fetch_id, delay, headers, properties)),
  removed AS (
