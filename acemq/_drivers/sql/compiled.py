@@ -19,7 +19,9 @@ class _Compiled(NamedTuple):
 _COMPILED: WeakKeyDictionary[TextClause, dict[tuple[type[Dialect], str], _Compiled]] = WeakKeyDictionary()
 
 
-def execute_compiled(connection: Connection, statement: TextClause, given: Mapping[str, Any]) -> CursorResult[Any]:
+def execute_compiled(
+    connection: Connection, statement: TextClause, given: Mapping[str, Any]
+) -> CursorResult[*tuple[Any, ...]]:
     """Run a statement that has no expanding parameter. Tracing and the listeners of the cursor see it."""
     dialect = connection.dialect
     by_driver = _COMPILED.setdefault(statement, {})
