@@ -88,7 +88,7 @@ taken AS (
 SELECT taken.*, {NOW} AS now, (SELECT count(*) FROM ready) AS ready,
   EXISTS (SELECT FROM declined) AS is_declined, EXISTS (SELECT FROM ready WHERE has_turns) AS has_turns,
   EXISTS (SELECT FROM ready WHERE is_limited) AS is_limited,
-  CASE WHEN row_number() OVER () = 1 AND NOT EXISTS (SELECT FROM declined) THEN (
+  CASE WHEN id IS NOT DISTINCT FROM (SELECT id FROM taken LIMIT 1) AND NOT EXISTS (SELECT FROM declined) THEN (
     SELECT json_object_agg(subqueue, needed)::text FROM depths) END AS needs,
   NOT EXISTS (SELECT FROM declined) AND EXISTS (SELECT FROM too_shallow) AS is_too_shallow,
   (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
