@@ -79,7 +79,12 @@ def maybe_time(microseconds: int | None) -> datetime | None:
 
 def to_text(value: object) -> str | None:
     """Return the value as JSON; `None` if it is empty."""
-    return msgspec.json.encode(value).decode() if value else None
+    return msgspec.json.encode(value, enc_hook=_plain_text).decode() if value else None
+
+
+def _plain_text(text: str) -> str:
+    """A key may be of a subclass of `str`. msgspec refuses that, and `str()` names the member of an enum."""
+    return str.__str__(text)
 
 
 def to_tags(text: str | None) -> tuple[str, ...]:
@@ -217,9 +222,10 @@ def to_array(values: Sequence[str | int | None]) -> str:
 
 def to_text_array(items: Sequence[str | int | None]) -> str:
     """Return the literal for any texts. psycopg replaces each quote by itself, which blocks the loop for large JSON."""
-    return "{" + ",".join(["NULL" if each is None else _quoted(str(each)) for each in items]) + "}"
+    return "{" + ",".join(["NULL" if each is None else _quoted(each) for each in items]) + "}"
 
 
-def _quoted(text: str) -> str:
+def _quoted(item: str | int) -> str:
+    text = _plain_text(item) if isinstance(item, str) else str(item)
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'

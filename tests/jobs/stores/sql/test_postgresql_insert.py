@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from enum import Enum
 
 import asyncpg
 import pytest
@@ -96,6 +97,24 @@ async def test_it_writes_the_rows_of_the_general_step(url, engine, opened, monke
     at_once = await store_all()
     monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_insert.JobBatch.of", lambda jobs, now: None)
     assert at_once == await store_all()
+
+
+class OrderId(str):
+    __slots__ = ()
+
+
+Region = Enum("Region", {"NORTH": "north"}, type=str)
+
+
+@pytest.mark.parametrize("is_callers", [False, True])
+@pytest.mark.parametrize(("text", "stored"), [(OrderId("o-1"), "o-1"), (Region.NORTH, "north")])
+async def test_a_subclass_of_str_is_stored_as_its_text(url, engine, opened, is_callers, text, stored):
+    bench = await opened(url)
+    jobs = [bench.job(queue=text, lock=text, dedupe=Dedupe(text, Until.DONE), tags=(text,))]
+    async with engine.begin() as connection:
+        await (bench.store.insert_in(connection, jobs) if is_callers else bench.store.insert(jobs))
+    for column in ("queue", "lock_key", "dedupe_key", "tag"):
+        assert execute(url, f"SELECT {column} FROM acemq_jobs, acemq_job_tags") == [stored]
 
 
 async def test_an_ordinary_job_or_its_duplicate_adds_one_statement_to_a_transaction(url, engine, sent, opened):
