@@ -44,6 +44,7 @@ def remembered[R](inspect_function: Callable[..., R], function: Callable[..., An
     """Return `inspect_function(function, *arguments)`. For a plain function, it may be the answer of an earlier call.
 
     A closure may be made for each call, so the number of answers is limited, and the function is not kept alive.
+    The answer outlasts its function, so it must not refer to the function's data.
     """
     if type(function) is not FunctionType:
         return inspect_function(function, *arguments)

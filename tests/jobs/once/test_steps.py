@@ -2,6 +2,8 @@
 
 import asyncio
 import functools
+import gc
+import weakref
 from contextlib import suppress
 from typing import Annotated
 
@@ -334,3 +336,23 @@ async def test_the_timeline_has_the_time_attempts_and_children_of_a_step_under_o
     step, enqueued = await shop.jobs.read.timeline(job.id)
     assert (step.attempts, step.error, step.at is not None) == (2, "ConnectionError: the bank is away", True)
     assert (enqueued.name, enqueued.state) == ("child", "pending")
+
+
+async def test_the_defaults_of_a_step_are_freed_with_its_function(shop):
+    class Batch: ...
+
+    batches = weakref.WeakSet()
+
+    @shop.jobs.task("import")
+    async def run_import(job: JobContext) -> None:
+        batches.add(batch := Batch())
+
+        @shop.jobs.once()
+        def write(session: Annotated[Session, shop.plain_session], batch=batch) -> None:
+            session.execute(entry("a"))
+
+        await job.step("write", write)
+
+    await shop.run(run_import)
+    gc.collect()
+    assert (shop.entries(), len(batches)) == (["a"], 0)
