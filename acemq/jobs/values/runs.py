@@ -238,6 +238,8 @@ class Succeed(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     result: KeptResult | None = None
     progress: Progress | None = None
     """The last report of the run. If a store ignores it, the job keeps that of the last heartbeat."""
+    ends_run: bool = False
+    """For `finish_in`: the run ends with the commit, so its worker fetches next. A store need wake no other."""
 
 
 class Retry(msgspec.Struct, frozen=True, kw_only=True):

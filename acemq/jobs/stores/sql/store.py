@@ -468,7 +468,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
             if is_done := settling.finish(tx, done):
                 # After a rollback, a commit would let the job succeed without its work.
                 refuse_commit_after_rollback(tx.connection)
-        if (fast := self._runner.fast) is not None and ANY_QUEUE in tx.wakes:
+        if (fast := self._runner.fast) is not None and done.ends_run and ANY_QUEUE in tx.wakes:
             # The job had a lock. This worker fetches after its settlement and passes it on, so no other need wake.
             fast.expects_locks = True
             tx.notified.add(ANY_QUEUE)

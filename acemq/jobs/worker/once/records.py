@@ -148,7 +148,7 @@ class TaskRecord(Record):
         run = self.run
         run.check_return(result)
         kept = None if isinstance(result, Ack) else run.task.kept_by(run.job, result)
-        done = Succeed(job=run.job.job, completed=run.completed, result=kept, progress=run.progress)
+        done = Succeed(job=run.job.job, completed=run.completed, result=kept, progress=run.progress, ends_run=True)
         with run.own_end.writing():
             if not cast("TransactionalJobWriter", self.worker.store).finish_in_sync(within, done):
                 raise run.lease_lost_error()

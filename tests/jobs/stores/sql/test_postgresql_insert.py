@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq.errors import StoreUnavailableError
+from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.postgresql import FastSteps
 from acemq.jobs.stores.sql.tables import shared_tables
@@ -229,7 +230,7 @@ async def test_a_duplicate_wakes_no_worker(url, engine, opened, heard):
 async def test_the_end_of_a_job_with_a_lock_in_a_transaction_wakes_only_its_own_worker(url, engine, opened, heard):
     bench = await opened(url)
     _, second = await bench.add(2, lock="a")
-    done = Succeed(job=await bench.run_one())
+    done = Succeed(job=await bench.run_one(), ends_run=True)
     await heard()
     async with engine.begin() as connection:
         assert await bench.store.finish_in(connection, done)
@@ -239,6 +240,16 @@ async def test_the_end_of_a_job_with_a_lock_in_a_transaction_wakes_only_its_own_
     await bench.store.settle([done])
     assert changes.latest > before
     assert await bench.fetch_ids() == [second]
+
+
+async def test_the_end_of_a_job_with_a_lock_wakes_all_workers_if_its_handler_may_go_on(url, engine, opened, heard):
+    bench = await opened(url)
+    await bench.add(2, lock="a")
+    done = Succeed(job=await bench.run_one())
+    await heard()
+    async with engine.begin() as connection:
+        assert await bench.store.finish_in(connection, done)
+    assert await heard() == [ANY_QUEUE]
 
 
 async def test_only_a_short_suspension_is_announced(url, opened, heard):
