@@ -26,6 +26,7 @@ from benches.order import Order
 class WithFastStream:
     def __init__(self, ledger: Ledger) -> None:
         self._ledger, self._task = ledger, ledger.task
+        ledger.keeps_order = False  # faststream-outbox swaps two orders of a customer now and then.
         self._tables = MetaData()
         table = make_outbox_table(self._tables, table_name="outbox")
         self._outbox = OutboxBroker(ledger.engine, outbox_table=table, logger=None)
