@@ -37,7 +37,7 @@ def _targets(store: str) -> list[Target]:
         figure = f"{feature}_large_ms"
         targets.append(target(name=f"{store}: {what}, ms", ours=ASYNC, figure=figure))
         targets += (
-            target(name=f"{store}: {what}, {interface} of {ASYNC}", ours=interface, peer=ASYNC, figure=figure)
+            target(name=f"{store}: {what}, {interface}", ours=interface, peer=ASYNC, figure=figure)
             for interface in _TIMED[store][1:]
         )
     return targets

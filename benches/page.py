@@ -18,6 +18,7 @@ TITLES = {
     "enqueues": "Enqueues",
     "steps": "Steps",
     "sagas": "Sagas",
+    "features": "Features of workflows",
     "rabbitmq": "RabbitMQ",
     "kafka": "Kafka",
     "redis": "Jobs on Redis",
