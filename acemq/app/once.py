@@ -17,9 +17,9 @@ from acemq.core.message import Message, callable_name
 from acemq.core.topology import check_name
 from acemq.errors import ConfigurationError, HandlerTypeError
 from acemq.jobs.worker.once.function import OnceInJobs
-from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.handler import once_handler
-from acemq.patterns.once.work import WorkSource
+from acemq.patterns.once.run import WorkSource
+from acemq.patterns.once.session_work import OnceDatabase
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 lazy from acemq.patterns.once.django_work import DjangoWorkSource

@@ -29,8 +29,8 @@ from acemq import (
     Topology,
     UnitOfWork,
 )
-from acemq.patterns.once.database import OnceDatabase
 from acemq.patterns.once.handler import once_handler
+from acemq.patterns.once.session_work import OnceDatabase
 from acemq.stores import RETENTION, queue_and_id
 from tests.simulation.history import History
 from tests.simulation.memory.connection import connect

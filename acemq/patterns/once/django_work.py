@@ -15,10 +15,9 @@ from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.watch.statements import NO_MARK, ClaimMark
 from acemq.core.claims.requests import ClaimRequest, OnceClaim
 from acemq.errors import AcemqError, HandlerTypeError
-from acemq.patterns.once.function import OnceFunction, Stages
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.outages import is_connection_lost
-from acemq.patterns.once.work import check_inbox, mark_behind_pooler
+from acemq.patterns.once.run import OnceFunction, Stages, check_inbox, mark_behind_pooler
 from acemq.patterns.outbox import Outbox
 from acemq.stores import OutboxRecord
 from acemq.stores.sql import DbIdempotencyStore

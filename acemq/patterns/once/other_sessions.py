@@ -17,10 +17,12 @@ from acemq._drivers.sql.joining import is_same_database
 from acemq._drivers.sql.session_hooks import AFTER_EACH_BEGIN
 from acemq.core.ack import Ack, Verdict
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
+from acemq.core.envelope import Envelope
 from acemq.core.message import Message
+from acemq.core.routes import readable_slip
 from acemq.core.run_transaction import RunSync, RunTransaction
+from acemq.core.topology.names import ordered_queue_of
 from acemq.errors import FatalError
-from acemq.patterns.once.own_queue import sent_again_among
 
 log = logging.getLogger("acemq")
 
@@ -235,3 +237,25 @@ def _warn_once(text: str) -> None:
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 AFTER_EACH_BEGIN.append(_note_session)
 add_checkout_hook(_note_checkout)
+
+
+# Recognises a send with which a handler returns its own message to its queue.
+
+
+def sent_again_among(handled: Iterable[Message[Any]], queue: str, options: Mapping[str, Any]) -> Message[Any] | None:
+    """Return the message whose default key this send would have. A slip can give each visit a key of its own."""
+    envelope = options.get("envelope")
+    if isinstance(envelope, Envelope):
+        id = envelope.id if readable_slip(envelope.to_headers()) is None else None
+    else:
+        id = options.get("message_id")
+    if id is None:
+        return None
+    same = (each for each in handled if each.id == id and _is_queue_of(each, queue))
+    return next((each for each in same if readable_slip(each.wire_headers) is None), None)
+
+
+def _is_queue_of(message: Message[Any], queue: str) -> bool:
+    """A plain queue can have a name like that of a partition, so only the message shows that its queue has any."""
+    declared = message.declared_queue
+    return queue == declared or ordered_queue_of(queue) == ordered_queue_of(message.queue) == declared
