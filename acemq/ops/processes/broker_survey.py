@@ -16,7 +16,7 @@ from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, ordered_queue_of, parked_queue_of
 from acemq.core.transport import FindsUnread, KnowsBindings, QueueUnavailable, TimedOut, TransportError
 from acemq.engine.connection import runtime_of
-from acemq.engine.connection.delay_health import count_unserved
+from acemq.engine.connection.health import count_unserved
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
 from acemq.jobs.values.lag import LATE_AFTER
 from acemq.mq import AceMQ
