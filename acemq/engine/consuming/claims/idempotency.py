@@ -6,13 +6,14 @@ See fixtures/wire/CONTRACT.md section 13.
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from datetime import timedelta
 from itertools import islice
-from typing import Any
+from typing import Any, Protocol, runtime_checkable
 
 import msgspec
 from msgspec.structs import replace
 
-from acemq._util.aio import TaskSet
+from acemq._util.aio import TaskSet, run_in_driver_loop
 from acemq._util.inspection import implements
 from acemq.codec import Reader
 from acemq.codec.opaque import note_for
@@ -29,12 +30,12 @@ from acemq.core.claims.idempotency import (
 from acemq.core.claims.keys import key_forms, kind_of_key
 from acemq.core.claims.replay_marks import LATE_REPEAT, TOO_OLD, Doubt
 from acemq.core.claims.requests import ClaimRequest, LateRepeat, RepeatCheck, TooOld, claim_in
-from acemq.core.clock import Timer, sleep
+from acemq.core.clock import Clock, Timer, sleep
 from acemq.core.headers import DERIVED_FROM
+from acemq.core.lease_standby import LeaseStandby
 from acemq.core.message import Message
 from acemq.core.routes import is_result_of_step
 from acemq.engine.consuming.claims.claim_failures import ClaimFailures
-from acemq.engine.consuming.claims.claim_standby import ClaimStandby, RenewsClaimsApart
 from acemq.engine.consuming.environment import Environment
 from acemq.engine.consuming.settling.outcomes import OUTCOMES, Case, Decision, give_up, park_in_doubt
 from acemq.engine.telemetry import LEASE_LOST, Diagnostic
@@ -355,3 +356,63 @@ async def _result_within[R](asked: asyncio.Task[R], limit: float) -> R:
     if asked.cancelled():
         raise _CallCancelledError("the call was cancelled, but not by the consumer")
     return asked.result()
+
+
+# Renews idempotency claims from a thread while the event loop is blocked.
+#
+# Unlike the lease of a message, a claim is kept for the whole block. Its handler is still running, and the claim keeps
+# a second one from starting.
+
+
+_MAX_CONNECTIONS = 4
+
+
+@runtime_checkable
+class RenewsClaimsApart(Protocol):
+    """Optional part of an idempotency store."""
+
+    async def renew_apart(self, key: str, token: int, /, *, lease: timedelta) -> bool:
+        """Renew a claim on a new connection, in the event loop of another thread."""
+        ...
+
+
+class ClaimStandby:
+    def __init__(self, store: RenewsClaimsApart, lease: timedelta, clock: Clock) -> None:
+        self._store, self._lease, self._clock = store, lease, clock
+        self._claims: set[HeldClaim] = set()
+        self._thread: LeaseStandby | None = None
+
+    def add(self, held: HeldClaim) -> None:
+        self._claims.add(held)
+        if self._thread is None:
+            self._thread = LeaseStandby(self._clock, self._lease.total_seconds, self._renew_overdue)
+
+    def remove(self, held: HeldClaim) -> None:
+        self._claims.discard(held)
+
+    def stop_if_idle(self) -> None:
+        if self._thread is not None and not self._claims:
+            self._thread.close()
+            self._thread = None
+
+    def _renew_overdue(self, loop_ran_at: float) -> None:
+        """The event loop renews a claim after a third of its lease, and this thread after a half."""
+        soon = self._clock.monotonic() + self._lease.total_seconds() / 2
+        if overdue := [held for held in self._claims.copy() if held.lease_until < soon]:
+            run_in_driver_loop(self._renew_all(overdue))
+
+    async def _renew_all(self, overdue: list[HeldClaim]) -> None:
+        seconds = self._lease.total_seconds()
+        room = asyncio.Semaphore(_MAX_CONNECTIONS)
+
+        async def renew(held: HeldClaim) -> None:
+            async with room, asyncio.timeout(min(seconds / 4, MAX_STORE_CALL_SECONDS)):
+                if held not in self._claims:  # A renewal would take a released claim again.
+                    return
+                asked = self._clock.monotonic()
+                if await self._store.renew_apart(held.key, held.token, lease=self._lease):
+                    held.lease_until = asked + seconds
+                else:
+                    self.remove(held)
+
+        await asyncio.gather(*map(renew, overdue))
