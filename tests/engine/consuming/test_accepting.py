@@ -10,8 +10,8 @@ import pytest
 from acemq import AceMQ, Message, MovableClock
 from acemq.engine.connection import runtime_of
 from acemq.engine.consuming.receiving.poison import PoisonDetector
-from acemq.engine.consuming.settling import ack_batcher
-from acemq.engine.consuming.settling.ack_batcher import AckBatcher
+from acemq.engine.consuming.settling import settlements as ack_batcher
+from acemq.engine.consuming.settling.settlements import AckBatcher
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import broker as broker
 from tests.engine.leased import mq as mq
