@@ -30,9 +30,15 @@ from acemq.core.transport import (
 )
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.publishing import delay_queues, delays
-from acemq.engine.publishing.checks import check_destination, check_envelope_options, check_values
 from acemq.engine.publishing.delays import DelayMethod
-from acemq.engine.publishing.options import PublishOptions, delay_of, without_options
+from acemq.engine.publishing.options import (
+    PublishOptions,
+    check_destination,
+    check_envelope_options,
+    check_values,
+    delay_of,
+    without_options,
+)
 from acemq.engine.publishing.public_errors import publish_error
 from acemq.engine.publishing.read_back import ReadBack
 from acemq.errors import CapabilityError, ConfigurationError

@@ -1,10 +1,12 @@
 """`Publisher`: publishes payloads of one class to one destination."""
 
 from collections.abc import Iterable
-from typing import Unpack
+from typing import Protocol, Unpack
+
+import msgspec
 
 from acemq._util.builders import needs_await
-from acemq.engine.publishing.destination import MessageAddress
+from acemq.core.headers import Headers
 from acemq.engine.publishing.encoding import Encoder
 from acemq.engine.publishing.options import PublishOptions
 from acemq.engine.publishing.producer import Producer
@@ -49,3 +51,34 @@ class Publisher[T]:
 
     def _with(self, options: PublishOptions) -> PublishOptions:
         return {**self._options, **options} if options else self._options
+
+
+# `Destination`: an object that knows where its payloads go, so that an outbox can send to it.
+
+
+class MessageAddress(msgspec.Struct, frozen=True):
+    """The destination and the options of one message."""
+
+    exchange: str
+    routing_key: str
+    options: PublishOptions
+    key: str | bytes | None = None
+    """Messages with this key keep their order."""
+    target: str | None = None
+    """The kind of destination that the sender expects. See `acemq.patterns.base.targets`."""
+    reserved_headers: Headers = {}
+    """Headers that the pattern adds to those of the envelope."""
+    declared: DeclaredClasses | None = None
+    """The payload classes of the destination."""
+    record_id: str | None = None
+    """The id of its outbox record. `None`: that of the message."""
+
+
+class Destination[T](Protocol):
+    """An ordered queue, a pipeline, a stream, a bus or a publisher."""
+
+    def address_of(
+        self, payload: T, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
+        """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
+        ...

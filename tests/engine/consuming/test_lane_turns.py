@@ -12,7 +12,7 @@ from acemq.core.clock import SYSTEM
 from acemq.core.topology import Queue, lane_queues_of
 from acemq.core.transport import Delivery
 from acemq.engine.consuming.receiving.priority_lanes import LaneBuffer, PriorityLanes, priority_lanes_of
-from acemq.engine.publishing.lane_cache import LaneCache
+from acemq.engine.publishing.lookups import LaneCache
 
 
 def delivery(lane: str, number: int) -> Delivery:
