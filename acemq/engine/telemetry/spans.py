@@ -3,17 +3,20 @@
 Most spans are not sampled. Theirs is the path that must be short: they only carry a context on.
 """
 
+import os
 import re
 from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from copy import copy
+from typing import Any
 
 from opentelemetry import trace
 from opentelemetry.context import Context
-from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, Status, StatusCode, TraceFlags
+from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, Status, StatusCode, TraceFlags, Tracer
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
 from acemq.core import headers as h
-from acemq.core.headers import Headers
+from acemq.core.headers import Headers, HeaderValue
 from acemq.engine.telemetry.diagnostics import Reporter
 from acemq.engine.telemetry.logs import MAX_LINE_CHARS, text_of
 from acemq.engine.telemetry.redaction import without_text
@@ -112,3 +115,92 @@ def end_batch_span(span: Span, answer: object) -> None:
 def is_sdk(provider: object) -> bool:
     # Without an SDK, the class of the provider is in one of the API's own packages.
     return not type(provider).__module__.startswith(("opentelemetry.trace", "opentelemetry.metrics"))
+
+
+# Spans in a trace that is not sampled, made without the SDK where its decision is known beforehand.
+
+
+_FOLLOWS_PARENT = (
+    ",remoteParentNotSampled:AlwaysOffSampler"
+    ",localParentSampled:AlwaysOnSampler,localParentNotSampled:AlwaysOffSampler}"
+)
+"""How the description of the SDK's `ParentBased` ends, unless the program has changed what it does with a parent."""
+_RANDOM_TRACE_ID = 0x02
+"""The one flag of W3C that such a span inherits."""
+_FLAGS = {flags: TraceFlags(flags) for flags in (0, _RANDOM_TRACE_ID)}
+_PLAIN_PARTS = ["Tracer", "sampling.TraceIdRatioBased", "id_generator.RandomIdGenerator"]
+_UNSAMPLED_TRACEPARENT = re.compile("00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-0[02]")
+
+
+class _UnreadSpan(NonRecordingSpan):
+    """A span in the trace of a `traceparent`, which is parsed only if its context is asked for. That is rare."""
+
+    def __init__(self, traceparent: str, span_id: int) -> None:
+        self._traceparent, self._span_id = traceparent, span_id
+
+    def get_span_context(self) -> SpanContext:
+        _, trace_id, _, flags = self._traceparent.split("-")
+        return SpanContext(int(trace_id, 16), self._span_id, False, _FLAGS[int(flags)])
+
+    def __repr__(self) -> str:
+        return repr(NonRecordingSpan(self.get_span_context()))
+
+
+class UnsampledSpans:
+    """Makes the span that a `ParentBased` sampler would drop, in a quarter of the time. Other samplers are asked."""
+
+    def __init__(self, tracer: Any) -> None:
+        follows_parent = _follows_parent(getattr(tracer, "sampler", None))
+        self._ids: Any = getattr(tracer, "id_generator", None) if follows_parent else None
+        self._tracer = tracer
+        self._ratio = None if self._ids is None else _ratio_sampler(tracer)
+
+    def begin_trace(self, headers: dict[str, HeaderValue]) -> tuple[Span | None, Tracer]:
+        """Return the span of a new trace that is dropped, and name it in `headers`. `None`: the tracer starts one."""
+        if self._ratio is None or not self._tracer._is_enabled():
+            return None, self._tracer
+        trace_id = self._ids.generate_trace_id()
+        span_id = self._ids.generate_span_id()
+        if self._ratio.should_sample(Context(), trace_id, "").decision.is_recording():
+            tracer = copy(self._tracer)
+            ids = copy(self._ids)
+            tracer.id_generator = ids
+            ids.generate_trace_id = lambda: trace_id  # A new id would be sampled again.
+            return None, tracer
+        text = headers["traceparent"] = f"00-{trace_id.to_bytes(16).hex()}-{span_id:016x}-{_RANDOM_TRACE_ID:02x}"
+        return _UnreadSpan(text, span_id), self._tracer
+
+    def child_of(self, parent: SpanContext) -> Span | None:
+        """Return a span that only carries the context on. `None`: the SDK must decide."""
+        if self._ids is None or not parent.is_valid or (flags := parent.trace_flags) & TraceFlags.SAMPLED:
+            return None
+        span_id = self._ids.generate_span_id()
+        inherited = _FLAGS[flags & _RANDOM_TRACE_ID]
+        return NonRecordingSpan(SpanContext(parent.trace_id, span_id, False, inherited, parent.trace_state))
+
+    def continuing(self, headers: Headers) -> Span | None:
+        """Return the span of `child_of` for headers in their usual form, or `None` if they must be parsed."""
+        parent = headers.get("traceparent")
+        if self._ids is None or type(parent) is not str or "tracestate" in headers:
+            return None
+        return _UnreadSpan(parent, self._ids.generate_span_id()) if _UNSAMPLED_TRACEPARENT.fullmatch(parent) else None
+
+
+def _ratio_sampler(tracer: Any) -> Any:
+    """Return the sampler of new traces, if it looks only at their id and drops most of them."""
+    if not hasattr(tracer, "_is_enabled"):
+        return None  # A later SDK may drop this private name, and publishing must not fail then.
+    root: Any = getattr(tracer.sampler, "_root", None)
+    parts = [f"{type(each).__module__}.{type(each).__name__}" for each in (tracer, root, tracer.id_generator)]
+    is_plain = parts == [f"opentelemetry.sdk.trace.{name}" for name in _PLAIN_PARTS]
+    counts_dropped = os.environ.get("OTEL_PYTHON_SDK_INTERNAL_METRICS_ENABLED", "").strip().lower() == "true"
+    return root if is_plain and root.rate < 0.5 and not counts_dropped else None
+
+
+def _follows_parent(sampler: Any) -> bool:
+    if sampler.__class__.__module__ != "opentelemetry.sdk.trace.sampling":
+        return False  # a subclass may decide otherwise
+    try:
+        return bool(sampler.get_description().endswith(_FOLLOWS_PARENT))
+    except Exception:  # it contains a sampler of the program, whose description the SDK never needs
+        return False

@@ -13,11 +13,9 @@ from opentelemetry.trace import Link, Span, SpanKind
 
 from acemq.core.message import current_message
 from acemq.engine.telemetry.diagnostics import Reporter
-from acemq.engine.telemetry.help_texts import HELP_TEXTS
 from acemq.engine.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
 from acemq.engine.telemetry.logs import CORRELATION
-from acemq.engine.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
-from acemq.engine.telemetry.per_provider import PerProvider
+from acemq.engine.telemetry.meter import HELP_TEXTS, SERIES_CACHE_SIZE, BufferedMeter, Instrument, PerProvider, Record
 from acemq.engine.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, span_of_block, within_span
 from acemq.jobs.tasks.context import CURRENT_JOB
 from acemq.jobs.values import DeadReason, FetchedJob

@@ -21,8 +21,7 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 
 import acemq
 from acemq import Topology
-from acemq.engine.telemetry.spans import context_of, headers_of, span_context_in
-from acemq.engine.telemetry.unsampled import UnsampledSpans
+from acemq.engine.telemetry.spans import UnsampledSpans, context_of, headers_of, span_context_in
 from tests.support.waiting import until
 
 TRACE, SPAN = "0af7651916cd43dd8448eb211c80319c", "00ad6b7169203331"
