@@ -14,7 +14,7 @@ lazy from acemq.app.no_broker import NO_BROKER_URL
 lazy from acemq.jobs import Jobs
 lazy from acemq.jobs.jobs import runtime_of
 lazy from acemq.jobs.worker.options import WorkerSettings
-lazy from acemq.jobs.worker.until_signal import check_kill_after
+lazy from acemq.jobs.worker.worker import check_kill_after
 
 commands = typer.Typer()
 
