@@ -11,7 +11,7 @@ from django.conf import settings
 from django.db.backends.signals import connection_created
 
 from acemq.errors import SoftTimeoutError
-from acemq.jobs.worker.children.hooks import prepare_children
+from acemq.jobs.worker.children.pool import prepare_children
 lazy from acemq.contrib.django.project import project_of
 
 

@@ -21,7 +21,7 @@ from acemq import ChildDiedError, MemoryJobStore, RetryPolicy, TaskDefinitionErr
 from acemq.core.clock import MovableClock
 from acemq.engine.telemetry import LogContext
 from acemq.jobs import Jobs
-from acemq.jobs.worker.children import hooks, pool
+from acemq.jobs.worker.children import pool
 from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
 from tests.jobs.worker.children import (
@@ -305,8 +305,8 @@ async def test_a_module_that_a_child_cannot_import_fails_the_job(jobs, tmp_path,
 
 
 async def test_an_integration_prepares_each_child_once(jobs, request):
-    request.addfinalizer(partial(hooks.HOOKS.__setitem__, slice(None), list(hooks.HOOKS)))
-    hooks.prepare_children(partial(child_tasks.prepare, "prepared"))
+    request.addfinalizer(partial(pool.HOOKS.__setitem__, slice(None), list(pool.HOOKS)))
+    pool.prepare_children(partial(child_tasks.prepare, "prepared"))
     read = in_child(jobs, child_tasks.read_kept)
     async with jobs.work("default"):
         await result_of(read)
