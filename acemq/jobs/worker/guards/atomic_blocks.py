@@ -10,7 +10,7 @@ from acemq._drivers.django_read_only import ReadOnlySavepoint
 from acemq._guards import is_read, takes_locks
 from acemq._util.write_watches import OPEN_WATCHES
 from acemq.core.reasons import error_chain
-from acemq.jobs.worker.guards.refusal import left_write_error
+from acemq.errors import FatalError
 
 _READ_ONLY_TRANSACTION = "25006"
 _ABORTED_TRANSACTION = "25P02"
@@ -112,3 +112,19 @@ def _text_of(sql: Any, database: Any) -> str:
 def _has_state(error: BaseException, sqlstate: str) -> bool:
     """psycopg2 calls it `pgcode`."""
     return any(getattr(each, name, None) == sqlstate for each in error_chain(error) for name in ("sqlstate", "pgcode"))
+
+
+# The error for a step that leaves a write or a lock in the transaction of its task.
+
+
+def left_write_error(step: str, *, may_have_once: bool, has_once: bool = False, or_else: str = "") -> FatalError:
+    """`may_have_once`: whether the step's record can join that transaction. `or_else` is a second remedy."""
+    remedy = "give the step a transaction of its own, outside of that one"
+    if has_once:
+        remedy = "write through the session that once() gives the step, and do not pass it that of the task"
+    elif may_have_once:
+        remedy = "give the step once(), and call other services in another step"
+    return FatalError(
+        f"step {step!r} leaves a write or a lock in the transaction of its task, so a rollback could lose it; "
+        f"{remedy}{or_else and f', or {or_else}'}; then requeue the job"
+    )
