@@ -51,13 +51,17 @@ from acemq.jobs.values import (
 from acemq.jobs.worker.children.context import refuse_steps
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.dependency_results import read_dependency_results
-from acemq.jobs.worker.handling.end_in_transaction import EndInTransaction
-from acemq.jobs.worker.handling.handler_calls import ChildCall, CoroutineCall, JobHandlerCall, ThreadCall
+from acemq.jobs.worker.handling.handler_calls import (
+    ChildCall,
+    CoroutineCall,
+    JobHandlerCall,
+    PlainContext,
+    RunLimit,
+    ThreadCall,
+    call_through,
+)
 from acemq.jobs.worker.handling.idempotency_claim import ClaimOfJob
-from acemq.jobs.worker.handling.middlewares import call_through
-from acemq.jobs.worker.handling.own_end import OwnEnd
-from acemq.jobs.worker.handling.plain_context import PlainContext
-from acemq.jobs.worker.handling.run_limit import RunLimit
+from acemq.jobs.worker.handling.own_end import EndInTransaction, OwnEnd
 from acemq.jobs.worker.handling.versions import take_over
 from acemq.jobs.worker.once.records import TaskRecord
 from acemq.jobs.worker.settling.failures import BUSY_DELAY, Abandoned, decide, is_sure_retry
