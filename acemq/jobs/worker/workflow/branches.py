@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from acemq.core.reasons import flatten_errors
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
-lazy from acemq.jobs.worker.workflow.timer_order import TimerOrder
+lazy from acemq.jobs.worker.workflow.timers import TimerOrder
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.workflow.timers import BranchTimer

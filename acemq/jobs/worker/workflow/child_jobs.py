@@ -1,7 +1,10 @@
 """The wait for the ends of other jobs."""
 
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
+from functools import partial
+from operator import methodcaller
 from typing import Any
 
 import msgspec
@@ -19,18 +22,19 @@ from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
+from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN, is_cancelled_with
 from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
-from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, with_handles
+from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, unpack_handles, with_handles
 from acemq.jobs.tasks.context import WaitRequest
 from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
+from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.results import ResultCodec
 from acemq.jobs.tasks.task import Task, TaskOptions
-from acemq.jobs.values import JobRecord, JobState, Signal
-from acemq.jobs.worker.workflow.child_results import NO_RESULT, SHORTEST_INTERVAL, ChildResults
-from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.values import EncodedResult, JobRecord, JobState, JobView, Signal
+from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
+from acemq.jobs.worker.workflow.step_codec import are_handles
 lazy from acemq.jobs.worker.context import WorkerContext
 lazy from acemq.jobs.worker.handling.job_run import JobRun
 
@@ -169,3 +173,151 @@ def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
         queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
     )
     return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
+
+
+# Copies the results of children into their parent's journal, before the retention deletes them.
+
+
+LONGEST_INTERVAL = timedelta(hours=12)
+SHORTEST_INTERVAL = timedelta(seconds=5)
+NO_RESULT = EncodedResult("", "none")
+_ENDS = (JobState.SUCCEEDED, JobState.DEAD)
+
+
+class ChildResults:
+    """One collection for some jobs. Its attributes say what the last call of `collect` has found."""
+
+    def __init__(self, handles: Sequence[JobHandle], worker: WorkerContext, journal: Journal) -> None:
+        self._handles, self._worker, self._journal = handles, worker, journal
+        self.has_unfinished = False
+        self.dead: list[JobRecord] = []
+        self.deleted: list[str] = []
+        self.expired: list[JobRecord] = []
+        """These jobs have succeeded, but their results are no longer kept."""
+
+    @property
+    def left(self) -> list[str]:
+        """The ids of the jobs whose success is not recorded."""
+        return list(dict.fromkeys(each.id for each in self._handles if not is_collected(each.id, self._journal)))
+
+    @property
+    def interval(self) -> timedelta:
+        """How often to collect. A job without a result is not read each time, so it must last for several rounds."""
+        keeps = filter(None, map(self._keep_of, {each.task for each in self._handles}))
+        limits = [LONGEST_INTERVAL, *(keep / 2 for keep in keeps)]
+        if (done := self._worker.retention.done) is not None:
+            limits.append(done / 4)
+        return max(min(limits), SHORTEST_INTERVAL)
+
+    def _keep_of(self, name: str) -> timedelta | None:
+        task = self._worker.runtime.tasks.get(name)
+        return None if task is None else task.defaults.keep_result
+
+    async def collect(self, now: datetime, *, reads_all: bool) -> None:
+        """Copy all kept results. Each other job costs a read, so these end at an unfinished one, unless `reads_all`."""
+        await self._copy_results(self.left)
+        self.has_unfinished = False
+        self.deleted = []
+        ended: list[JobRecord] = []
+        for ids in _in_growing_parts(self.left):
+            jobs = await self._journal.ask_all(partial(_read_if_ended, job_id) for job_id in ids)
+            ended += [job for job in jobs if isinstance(job, JobRecord)]
+            self.deleted += [job_id for job_id, job in zip(ids, jobs, strict=True) if job is None]
+            self.has_unfinished |= any(isinstance(job, JobState) for job in jobs)
+            if self.has_unfinished and not reads_all:
+                break
+        self.dead = [job for job in ended if job.state is JobState.DEAD]
+        await self._record_successes([job for job in ended if job.state is JobState.SUCCEEDED], now)
+
+    async def _copy_results(self, ids: Sequence[str]) -> None:
+        if ids:
+            kept = await self._journal.ask(lambda store: store.results(ids))
+            await self._journal.write_all({CHILD_RESULT + job_id: each.value for job_id, each in kept.items()})
+
+    async def _record_successes(self, jobs: Sequence[JobRecord], now: datetime) -> None:
+        await self._copy_results([job.id for job in jobs])  # They may have ended since the first read.
+        without = [job for job in jobs if not is_collected(job.id, self._journal)]
+        self.expired = [job for job in without if self._has_expired(job, now)]
+        ids = (job.id for job in without if not self._has_expired(job, now))
+        await self._journal.write_all({CHILD_RESULT + job_id: NO_RESULT for job_id in ids})
+
+    def _has_expired(self, job: JobRecord, now: datetime) -> bool:
+        keep = self._keep_of(job.task)
+        return keep is not None and job.finished_at is not None and job.finished_at + keep <= now
+
+
+def is_collected(job_id: str, journal: Journal) -> bool:
+    return CHILD_RESULT + job_id in journal.entries
+
+
+def _in_growing_parts(ids: Sequence[str]) -> Iterator[Sequence[str]]:
+    """The parts double, so a search that ends early has read at most twice as many jobs as it needed."""
+    first = 0
+    while part := ids[first : first + min(first + 1, MAX_CALLS_AT_ONCE)]:
+        yield part
+        first += len(part)
+
+
+async def _read_if_ended(job_id: str, store: JobStore) -> JobRecord | JobState | None:
+    """Return the record of a job that has ended, the state of an unfinished one, or `None` for a deleted one."""
+    state = await store.state_of_job(job_id)
+    if state not in _ENDS:
+        return state
+    job = await store.get(job_id)
+    return job if job is None or job.state in _ENDS else job.state
+
+
+# The children whose handles the steps of a run have returned. A wait for them may come long after their ends.
+
+
+class StartedJobs:
+    """Collects their results at each suspension. A dead or deleted child is an error only in a wait for it."""
+
+    def __init__(self, created_at: datetime, worker: WorkerContext, journal: Journal) -> None:
+        self._created_at, self._worker, self._journal = created_at, worker, journal
+        self._handles: list[JobHandle] = []
+
+    def note_result(self, result: Any) -> None:
+        """Take the result of a step, from any thread."""
+        if are_handles(result):
+            self._handles.extend(result if result.__class__ is list else [result])
+
+    def note_all_records(self) -> None:
+        """A run that stalls does not come to all steps that have started children."""
+        runtime = self._worker.runtime
+        reader = RecordReader(runtime.codecs)
+        for name, entry in self._journal.entries.items():
+            if not name.startswith(PREFIX):
+                result, _ = reader.read(entry)
+                self.note_result(unpack_handles(result, runtime))
+
+    async def collect(self, awaited: Container[str] = (), *, may_write: bool = True) -> timedelta | None:
+        """Return after what time to collect again, if at all. The jobs in `awaited` are left to their waits."""
+        left = [each for each in self._handles if each.id not in awaited and not is_collected(each.id, self._journal)]
+        if not left:
+            return None
+        children = ChildResults(left, self._worker, self._journal)
+        if not may_write:
+            return children.interval
+        now = await self._journal.now()
+        await children.collect(now, reads_all=await self._is_first_in(children.interval, now))
+        if children.has_unfinished:
+            return await self._time_to_first_end(children, now)
+        return LONGEST_INTERVAL if children.dead else None  # A requeue may let it succeed, and then be deleted.
+
+    async def _time_to_first_end(self, children: ChildResults, now: datetime) -> timedelta:
+        """A short interval begins only when the first child is due."""
+        soonest = LONGEST_INTERVAL
+        for job_id in children.left:
+            if soonest <= children.interval:
+                break
+            job = await self._journal.ask(methodcaller("get", job_id))
+            if job is not None and job.finished_at is None:
+                soonest = min(soonest, job.due_at - now if job.view is JobView.DELAYED else timedelta())
+        return max(soonest, children.interval)
+
+    async def _is_first_in(self, interval: timedelta, now: datetime) -> bool:
+        """Whether the job has not been suspended in the present interval of its life. Signals may wake it often."""
+        suspensions = (run for run in await self._journal.earlier_runs() if run.outcome == "snoozed")
+        last = max((run.started_at or run.ended_at for run in suspensions), default=now)
+        return (last - self._created_at) // interval < (now - self._created_at) // interval

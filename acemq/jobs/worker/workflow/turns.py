@@ -43,10 +43,9 @@ from acemq.jobs.worker.workflow.branches import (
 )
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
-from acemq.jobs.worker.workflow.past import ChangedPastError, Past
+from acemq.jobs.worker.workflow.past import ChangedPastError, Past, pass_unknown_records
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
-from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
-from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
+from acemq.jobs.worker.workflow.timers import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits, outer_timeout_error
 lazy from acemq.jobs.worker.handling.job_run import JobRun
 
