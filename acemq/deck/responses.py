@@ -13,7 +13,7 @@ from acemq.deck import formats
 from acemq.deck.addresses import address, packed, path_of, root_of
 from acemq.deck.next_steps import command_of
 from acemq.jobs.formats.step_failures import is_step_retrying
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
 from acemq.ops.jobs.job_search import arguments_text

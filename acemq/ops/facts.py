@@ -9,7 +9,7 @@ from acemq.jobs.formats.headers import expiry_of, is_reserved, timeout_of
 from acemq.jobs.formats.stalls import STALLED
 from acemq.jobs.formats.step_failures import is_step_retrying
 from acemq.jobs.stores.signals import BUILT_IN_PURPOSES
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import JobRecord, JobState, JobView
 from acemq.jobs.values.records import HoldCause
 from acemq.ops.base.wording import counted

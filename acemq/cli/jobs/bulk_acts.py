@@ -34,7 +34,7 @@ lazy from acemq.jobs import Jobs
 lazy from acemq.jobs.admin.dead_jobs import check_requeue
 lazy from acemq.jobs.admin.readers import ALL
 lazy from acemq.jobs.limits import cut
-lazy from acemq.jobs.tasks.deaths import error_line
+lazy from acemq.jobs.tasks.telemetry import error_line
 lazy from acemq.ops.base.bulk import BulkResult, BulkScope, Pace
 lazy from acemq.ops.jobs import bulk_jobs, workflows
 lazy from acemq.ops.jobs import children as family

@@ -19,7 +19,7 @@ from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
-from acemq.jobs.tasks.key_signals import KeySignal
+from acemq.jobs.tasks.signals import KeySignal
 lazy from acemq.contrib.django.eager import run_at_commit
 lazy from acemq.contrib.django.request_store import RequestStore, without_loop
 lazy from acemq.jobs.stores import JobStore

@@ -31,7 +31,7 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.store_loop import try_again
 from acemq.jobs.tasks.task import Call
 from acemq.jobs.values import Actor, Cursor, Page
 from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope

@@ -28,14 +28,13 @@ from acemq.jobs.stores.signals import (
     receipt_of,
     signals_for,
 )
-from acemq.jobs.tasks.child_records import CHILD_RESULT, enqueued_by, enqueued_ids, unpack_handles
-from acemq.jobs.tasks.children import read_statuses
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.children import CHILD_RESULT, enqueued_by, enqueued_ids, read_statuses, unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
-from acemq.jobs.tasks.record_reader import RecordReader
 from acemq.jobs.tasks.records import REDACTED
+from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import taken_signals, unread_signals
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobStatus
 
 MAX_READ_CHILDREN = 50

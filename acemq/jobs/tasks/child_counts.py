@@ -6,8 +6,7 @@ from datetime import datetime
 from acemq.jobs.formats.ids import derived_job_id, digest
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import WAKE_SIGNAL, Entries, Restarts, signals_for
-from acemq.jobs.tasks.child_records import CHILD_RESULT
-from acemq.jobs.tasks.children import read_statuses
+from acemq.jobs.tasks.children import CHILD_RESULT, read_statuses
 from acemq.jobs.values import JobRecord, JobState
 
 

@@ -345,3 +345,26 @@ def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
     fields += [("type", str, ""), ("places", str, ""), ("converted", tuple[str, ...], ())]
     fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))
+
+
+# Reads the record of a step without the annotation of its function.
+
+
+class _Result(msgspec.Struct):
+    result: Any = None
+    stamp: str = ""
+
+
+class RecordReader:
+    """Decodes records into JSON types, as the reader may lack the program's classes."""
+
+    def __init__(self, codecs: Codecs) -> None:
+        self._reader: Reader[_Result] = Reader(codecs, _Result)
+
+    def read(self, entry: EncodedResult) -> tuple[Any, Stamp | None]:
+        """Return the value and its stamp. Both are `None` if the codec cannot read the record."""
+        try:
+            record = self._reader.read(*from_stored(entry.payload, entry.content_type))
+        except DecodeError:
+            return None, None
+        return record.result, msgspec.json.decode(record.stamp, type=Stamp) if record.stamp else None

@@ -32,13 +32,11 @@ from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import JoiningJobStore, TransactionalJobWriter
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.cancels import cancel_now, job_for_children
-from acemq.jobs.tasks.deaths import DeathReports
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.records import readable
-from acemq.jobs.tasks.store_calls import try_again
-from acemq.jobs.tasks.store_loop import StoreLoop
+from acemq.jobs.tasks.store_loop import StoreLoop, try_again
 from acemq.jobs.tasks.task import Call, Task
-from acemq.jobs.tasks.telemetry import JobTelemetry
+from acemq.jobs.tasks.telemetry import DeathReports, JobTelemetry
 from acemq.jobs.values import (
     MAX_ENTRY_BYTES,
     Actor,
@@ -50,7 +48,7 @@ from acemq.jobs.values import (
 )
 lazy from acemq.jobs.tasks.children import Children
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
-lazy from acemq.jobs.tasks.key_signals import KeySignal
+lazy from acemq.jobs.tasks.signals import KeySignal
 
 log = logging.getLogger("acemq")
 

@@ -70,7 +70,7 @@ from acemq.jobs.values.costs import rate_headers
 from acemq.jobs.values.limits import MAX_RATE
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
-lazy from acemq.jobs.tasks.key_signals import KeySignal, holder_of
+lazy from acemq.jobs.tasks.signals import KeySignal, holder_of
 
 _NO_DELAY = timedelta()
 

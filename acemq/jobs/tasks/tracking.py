@@ -9,7 +9,7 @@ from acemq.core.message import Message
 from acemq.engine.telemetry import one_line
 from acemq.errors import EncodeError, JobRefusedError, StoreError, TaskDefinitionError
 from acemq.jobs.limits import CREATED_BY_LIMIT, cut
-from acemq.jobs.tasks.store_calls import Outages
+from acemq.jobs.tasks.store_loop import Outages
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer
 lazy from acemq.jobs.tasks.task import Task
 

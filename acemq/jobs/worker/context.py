@@ -8,7 +8,7 @@ from typing import Any
 
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.store_calls import Outages
+from acemq.jobs.tasks.store_loop import Outages
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool

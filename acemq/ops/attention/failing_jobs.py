@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from acemq.jobs import DeadReason, JobFilter, JobRecord, Jobs, Place, Point
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.base.trend import ENOUGH_RUNS, MIN_FAILED_RUNS, Trend
 from acemq.ops.base.wording import quoted

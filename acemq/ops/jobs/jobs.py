@@ -38,8 +38,7 @@ from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.stores.rules import check_not_built_in
 from acemq.jobs.stores.signals import ALLOW
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN
-from acemq.jobs.tasks.key_signals import receiver_of
-from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, unread_after_success
+from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, receiver_of, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.values.costs import cost_of, own_group_rate
 from acemq.jobs.values.lag import Lag, lag_of

@@ -18,7 +18,7 @@ from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, 
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.ops.base.wording import counted, quoted
 from acemq.ops.facts import format_body, job_facts, state_of
 from acemq.ops.jobs import jobs as ops

@@ -16,7 +16,7 @@ from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_marks import has_begun
 from acemq.jobs.stores.signals import name_and_number, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.signals import open_waits, unread_signals
-from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.store_loop import try_again
 from acemq.jobs.tasks.task import JobIdempotency, Task
 from acemq.jobs.values import CompletedKey, FetchedJob, JobClaim, JobView, KeptResult, Signal, Snooze, Succeed
 from acemq.jobs.worker.context import WorkerContext

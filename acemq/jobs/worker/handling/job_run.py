@@ -33,7 +33,7 @@ from acemq.jobs.stores.signals import ENDED, Restarts, is_progress
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.tasks.signals import describe_unread
 from acemq.jobs.tasks.snooze import JobRestart
-from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.store_loop import try_again
 from acemq.jobs.tasks.task import Call, JobIdempotency, Task
 from acemq.jobs.values import (
     Bury,

@@ -13,7 +13,7 @@ from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.stores import TransactionalJobWriter
 from acemq.jobs.stores.port import FrameworkJobStore, TransactionalSteps, WriteWatch
 from acemq.jobs.stores.signals import as_entry
-from acemq.jobs.tasks.child_records import enqueued_by
+from acemq.jobs.tasks.children import enqueued_by
 from acemq.jobs.values import EncodedResult, Succeed
 from acemq.jobs.worker.workflow.child_ids import MAX_IDS_PER_ENTRY
 from acemq.jobs.worker.workflow.journal import MAX_CHILDREN_IN_STAMP

@@ -37,11 +37,11 @@ from acemq.jobs.stores.saga_marks import IN_STEP, has_begun
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.tasks import cancels
 from acemq.jobs.tasks.context import within_step
-from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.snooze import JobRestart
 from acemq.jobs.tasks.task import Task
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.records import StepRecord

@@ -16,8 +16,8 @@ from acemq.engine.telemetry import Diagnostic
 from acemq.engine.telemetry.diagnostics import Level
 from acemq.engine.telemetry.spans import end_span, fail_span
 from acemq.jobs.stores.deaths import Death
-from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.runtime import JobRuntime
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import (
     BreakerState,
     Bury,

@@ -20,7 +20,7 @@ from acemq.jobs.formats.headers import is_reserved
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.stores.signals import ENQUEUED, as_entry
 from acemq.jobs.tasks.arguments import is_default, read_untyped
-from acemq.jobs.tasks.child_records import enqueued_by
+from acemq.jobs.tasks.children import enqueued_by
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import JobRecord, NewJob

@@ -25,13 +25,12 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN, is_cancelled_with
 from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
-from acemq.jobs.tasks.child_records import CHILD_DEATH, CHILD_RESULT, unpack_handles, with_handles
+from acemq.jobs.tasks.children import CHILD_DEATH, CHILD_RESULT, unpack_handles, with_handles
 from acemq.jobs.tasks.context import WaitRequest
-from acemq.jobs.tasks.deaths import error_line
 from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
-from acemq.jobs.tasks.record_reader import RecordReader
-from acemq.jobs.tasks.results import ResultCodec
+from acemq.jobs.tasks.results import RecordReader, ResultCodec
 from acemq.jobs.tasks.task import Task, TaskOptions
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import EncodedResult, JobRecord, JobState, JobView, Signal
 from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
 from acemq.jobs.worker.workflow.step_codec import are_handles

@@ -23,7 +23,7 @@ from acemq.jobs.stores.signals import (
     begun_waits,
     permissions,
 )
-from acemq.jobs.tasks.record_reader import RecordReader
+from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import AttemptRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal

@@ -8,7 +8,7 @@ from typing import Any, get_args, get_origin
 from acemq._util.inspection import remembered, without_alias
 from acemq.errors import EncodeError, FatalError
 from acemq.jobs.formats.notes import Stamp
-from acemq.jobs.tasks.child_records import pack_handles, unpack_handles, with_handles
+from acemq.jobs.tasks.children import pack_handles, unpack_handles, with_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.tasks.runtime import JobRuntime

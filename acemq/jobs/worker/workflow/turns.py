@@ -27,7 +27,7 @@ from acemq.core.clock import Timer
 from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.formats.notes import WaitEnd
 from acemq.jobs.formats.stalls import END
-from acemq.jobs.tasks.record_reader import RecordReader
+from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.failures import GivenUp
