@@ -9,7 +9,7 @@ from msgspec.structs import asdict, replace
 
 from acemq.engine.connection.health import HealthPart
 from acemq.jobs import JobRecord
-from acemq.jobs.admin.history import JobEvent
+from acemq.jobs.admin.readers import JobEvent
 from acemq.jobs.formats.step_failures import without_mark
 from acemq.jobs.values import AttemptRecord, Fault
 from acemq.ops.attention.entries import Entry

@@ -1,12 +1,10 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
 lazy from acemq.jobs.admin.dead_jobs import DeadJobs
-lazy from acemq.jobs.admin.history import JobEvent
 lazy from acemq.jobs.admin.queues import Breakers, Queues
-lazy from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
+lazy from acemq.jobs.admin.readers import Audit, JobEvent, JobReader, WorkerReader
 lazy from acemq.jobs.admin.schedules import Schedules
-lazy from acemq.jobs.admin.steps import JobStep
-lazy from acemq.jobs.admin.timeline import TimelineEntry
+lazy from acemq.jobs.admin.timeline import JobStep, TimelineEntry
 lazy from acemq.jobs.blocking import BlockingJobs
 lazy from acemq.jobs.cron import Cron
 lazy from acemq.jobs.formats.saga_log import SagaProgress

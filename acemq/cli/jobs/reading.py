@@ -13,7 +13,7 @@ from acemq.core.faults import MASK
 from acemq.errors import ConfigurationError
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
 lazy from acemq.jobs import Jobs
-lazy from acemq.jobs.admin.history import outcome_of
+lazy from acemq.jobs.admin.readers import outcome_of
 lazy from acemq.jobs.tasks.telemetry import error_line
 lazy from acemq.ops.attention import remedies
 lazy from acemq.ops.attention.jobs import step_for_fault

@@ -17,8 +17,7 @@ from acemq.deck.formats import as_json, cut
 from acemq.deck.views.jobs import SEARCH_FIELDS, show_details
 from acemq.deck.visit import Visit
 from acemq.jobs import CancelResult, JobRecord, JobState
-from acemq.jobs.admin.dead_jobs import check_requeue
-from acemq.jobs.admin.families import family_to_requeue
+from acemq.jobs.admin.dead_jobs import check_requeue, family_to_requeue
 from acemq.jobs.admin.readers import ALL
 from acemq.jobs.jobs import runtime_of, tasks_of
 from acemq.jobs.limits import check_job_name, check_note, check_text

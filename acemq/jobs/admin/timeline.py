@@ -1,5 +1,7 @@
 """A workflow as a timeline, put together from its records and its failed runs."""
 
+import re
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
@@ -8,9 +10,8 @@ from typing import Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from acemq.codec import Codecs
 from acemq.engine.telemetry import redacted_text
-from acemq.jobs.admin.durations import RunStarts, earliest_beginnings
-from acemq.jobs.admin.steps import with_padded_numbers
 from acemq.jobs.formats.notes import Note, Stamp, StepRetry, end_of_wait, name_of_wait, notes_of
 from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, is_saga, log_of
 from acemq.jobs.formats.step_failures import failed_step_of, is_step_retrying, own_error_of, without_mark
@@ -391,3 +392,92 @@ def _with_job(child: TimelineEntry, job: JobRecord) -> TimelineEntry:
         attempts=job.attempt or None,
         error=error,
     )
+
+
+# When the steps of a workflow have begun.
+#
+# A record has only the end of its step. The step has begun with its run, or when the work before it had ended.
+
+
+_EARLIEST = datetime.min.replace(tzinfo=UTC)
+_KINDS_OF_OUTCOME = ("seen", "failed", "cancelled")
+
+
+class RunStarts:
+    """The starts of the runs that the store still knows."""
+
+    def __init__(self, job: JobRecord, runs: Sequence[AttemptRecord]) -> None:
+        self._times = sorted(filter(None, (job.started_at, *(run.started_at for run in runs))))
+
+    def last_until(self, time: datetime | None) -> datetime | None:
+        earlier = 0 if time is None else bisect_right(self._times, time)
+        return self._times[earlier - 1] if earlier else None
+
+
+def earliest_beginnings(ends: Mapping[str, datetime | None], notes: Sequence[Note]) -> dict[str, datetime]:
+    """Return for each step and wait when the work before it had ended. `ends` has them in the order of the timeline.
+
+    Only the calls of parallel branches have notes. Such a call follows the outcomes that were noted before it.
+    """
+    in_branches: dict[str, datetime] = {}
+    last_outcome = _EARLIEST
+    for note in notes:
+        if note.kind == "called":
+            in_branches.setdefault(note.name, last_outcome)
+        elif note.kind in _KINDS_OF_OUTCOME:
+            last_outcome = max(last_outcome, ends.get(note.name) or _EARLIEST)
+    beginnings: dict[str, datetime] = {}
+    last_end = last_end_outside_branches = _EARLIEST
+    for name, end in ends.items():
+        if name in in_branches:
+            beginnings[name] = max(in_branches[name], last_end_outside_branches)
+        else:
+            beginnings[name] = last_end
+            last_end_outside_branches = max(last_end_outside_branches, end or _EARLIEST)
+        last_end = max(last_end, end or _EARLIEST)
+    return beginnings
+
+
+# The steps and the progress of a workflow, as programs and operators read them.
+
+
+class JobStep(msgspec.Struct, frozen=True):
+    """A step of a job that has a record."""
+
+    name: str
+    state: Literal["done", "failed", "cancelled", "retrying"]
+    """`failed` and `cancelled`: the handler has gone on without its result."""
+    result: object = None
+    """The result in JSON types. `None` also if the codec of this `Jobs` cannot read it."""
+    error_type: str | None = None
+    retry_at: datetime | None = None
+
+    def __str__(self) -> str:
+        if self.state == "done":
+            return self.name
+        return f"{self.name} ({': '.join(filter(None, (self.state, self.error_type)))})"
+
+
+def steps_of(entries: Entries, codecs: Codecs, *, is_saga: bool) -> list[JobStep]:
+    steps: dict[str, JobStep] = {}
+    for note in notes_of(entries):
+        if note.kind == "retry":
+            retry = msgspec.json.decode(note.data.payload, type=StepRetry)
+            until = retry.until if retry.period is None else None
+            steps[note.name] = JobStep(note.name, "retrying", error_type=note.error_type, retry_at=until)
+        elif note.kind in ("failed", "cancelled"):
+            steps[note.name] = JobStep(note.name, note.kind, error_type=note.error_type)
+    results = {name: entry for name, entry in entries.items() if not name.startswith(PREFIX)}
+    if is_saga:
+        results.pop(BEGAN_STEP, None)
+        for each in log_of(entries):
+            entry = results.pop(each.name)
+            if each.state == "done":
+                results[each.step] = entry
+    reader = RecordReader(codecs)
+    steps |= {name: JobStep(name, "done", reader.read(entry)[0]) for name, entry in results.items()}
+    return [steps[name] for name in sorted(steps, key=with_padded_numbers)]
+
+
+def with_padded_numbers(name: str) -> str:
+    return re.sub(r"[0-9]+", lambda number: number[0].zfill(20), name)
