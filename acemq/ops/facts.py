@@ -6,8 +6,7 @@ import re
 import msgspec
 
 from acemq.jobs.formats.headers import expiry_of, is_reserved, timeout_of
-from acemq.jobs.formats.stalls import STALLED
-from acemq.jobs.formats.step_failures import is_step_retrying
+from acemq.jobs.formats.step_failures import STALLED, is_step_retrying
 from acemq.jobs.stores.signals import BUILT_IN_PURPOSES
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import JobRecord, JobState, JobView

@@ -24,7 +24,7 @@ from acemq.errors import (
 )
 from acemq.jobs.formats.ids import digest, new_job_id
 from acemq.jobs.formats.notes import end_of_wait, name_of_wait
-from acemq.jobs.formats.stalls import STALLED
+from acemq.jobs.formats.step_failures import STALLED
 from acemq.jobs.limits import KEY_LIMIT, actor_of, check_id, check_text
 from acemq.jobs.stores import JobStore, TransactionalSignals
 from acemq.jobs.stores.port import JoiningJobStore

@@ -11,7 +11,7 @@ from acemq.core.builds import LONGEST_PAUSE
 from acemq.errors import UnreadableResultError
 from acemq.jobs.formats.builds import BuildWait
 from acemq.jobs.formats.notes import name_of_wait
-from acemq.jobs.formats.stalls import END, describe_changed_past
+from acemq.jobs.formats.step_failures import END, describe_changed_past
 from acemq.jobs.stores.signals import (
     BEGAN,
     ENDED,

@@ -26,7 +26,7 @@ from msgspec.structs import replace
 from acemq.core.clock import Timer
 from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.formats.notes import WaitEnd
-from acemq.jobs.formats.stalls import END
+from acemq.jobs.formats.step_failures import END
 from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
