@@ -146,7 +146,7 @@ class JobStore(Protocol):
 
         `Start.cost` counts toward the rate of the task, and toward that of the group within the job's queue. A job
         starts while any of each rate is left, and counts whole. An excess prolongs the hold by `time_for_excess` of
-        `acemq.jobs.values.costs`. A group without any rate left is held, and no higher rate ends that hold.
+        `acemq.jobs.values.limits`. A group without any rate left is held, and no higher rate ends that hold.
         """
         ...
 

@@ -28,7 +28,7 @@ from acemq.jobs.values import (
     queue_rate_key,
     task_rate_key,
 )
-from acemq.jobs.values.costs import group_rate_key, throttle_key
+from acemq.jobs.values.limits import group_rate_key, throttle_key
 from acemq.jobs.values.records import HoldCause
 
 RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)

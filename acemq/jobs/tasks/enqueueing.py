@@ -43,7 +43,7 @@ from acemq.jobs.tasks.task import Call
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
-from acemq.jobs.values.costs import cost_of, largest_cost, own_group_rate
+from acemq.jobs.values.limits import cost_of, largest_cost, own_group_rate
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 type HeaderSource = Callable[[], Mapping[str, str | None]]

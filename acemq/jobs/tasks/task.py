@@ -66,8 +66,7 @@ from acemq.jobs.values import (
     Rate,
     RateLimit,
 )
-from acemq.jobs.values.costs import rate_headers
-from acemq.jobs.values.limits import MAX_RATE
+from acemq.jobs.values.limits import MAX_RATE, rate_headers
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 lazy from acemq.jobs.tasks.signals import KeySignal, holder_of

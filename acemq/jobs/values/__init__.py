@@ -1,6 +1,5 @@
 """The values that a job store and its users exchange."""
 
-from acemq.jobs.values.costs import GroupLimit
 from acemq.jobs.values.job import (
     DEDUPE_KEY_LIMIT,
     GROUP_HEADER,
@@ -21,6 +20,7 @@ from acemq.jobs.values.limits import (
     Breaker,
     BreakerReport,
     BreakerState,
+    GroupLimit,
     JobStoreCapabilities,
     Purged,
     Rate,

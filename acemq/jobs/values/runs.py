@@ -6,9 +6,8 @@ from typing import Literal
 
 import msgspec
 
-from acemq.jobs.values.costs import GroupLimit
 from acemq.jobs.values.job import DeadReason
-from acemq.jobs.values.limits import Rate, RateLimit
+from acemq.jobs.values.limits import GroupLimit, Rate, RateLimit
 from acemq.jobs.values.records import Actor
 
 STEP_NAME_LIMIT = 128

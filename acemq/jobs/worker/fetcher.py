@@ -34,7 +34,7 @@ from acemq.jobs.stores import StartingFetches
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.store_loop import try_again
 from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
-from acemq.jobs.values.costs import cost_of, group_limit_of
+from acemq.jobs.values.limits import cost_of, group_limit_of
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.runs import Runs

@@ -40,8 +40,8 @@ from acemq.jobs.stores.signals import ALLOW
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN
 from acemq.jobs.tasks.signals import awaited_signals, names_of_signals, receiver_of, unread_after_success
 from acemq.jobs.tasks.task import ConfiguredTask
-from acemq.jobs.values.costs import cost_of, own_group_rate
 from acemq.jobs.values.lag import Lag, lag_of
+from acemq.jobs.values.limits import cost_of, own_group_rate
 from acemq.ops.base.audit import audit_act
 from acemq.ops.base.trend import Trend
 from acemq.ops.base.wording import counted

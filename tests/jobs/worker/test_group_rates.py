@@ -9,7 +9,7 @@ import pytest
 from acemq import Ack, ConfigurationError, JobRefusedError, RetryPolicy, Saga, ThrottledError
 from acemq.jobs import Actor, Breaker, Failure, JobContext, Place, Rate, current_job
 from acemq.jobs.values import GROUP_HEADER
-from acemq.jobs.values.costs import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
+from acemq.jobs.values.limits import COST_HEADER, GROUP_RATE_HEADER, cost_of, group_limit_of
 from acemq.ops.jobs.jobs import enqueue
 from tests.jobs.worker.each_store import bench as bench
 from tests.support.handlers import nothing

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 
 from acemq.jobs import Rate, Retention
 from acemq.jobs.values import GROUP_HEADER, RateLimit, task_rate_key
-from acemq.jobs.values.costs import GroupLimit
+from acemq.jobs.values.limits import GroupLimit
 from tests.jobs.worker.each_store import bench as bench
 from tests.support.tiers import full_after
 

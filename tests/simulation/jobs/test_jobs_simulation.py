@@ -13,7 +13,7 @@ from acemq import MemoryJobStore
 from acemq.jobs import CancelReason, Overlap, Worker
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.values import Bury, JobClaim, Retry, Snooze, Succeed
-from acemq.jobs.values.costs import COST_HEADER
+from acemq.jobs.values.limits import COST_HEADER
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.sagas import run as saga_run
 from acemq.jobs.worker.settling import death_hooks

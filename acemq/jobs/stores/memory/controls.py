@@ -50,7 +50,7 @@ from acemq.jobs.values import (
     Until,
     queue_rate_key,
 )
-from acemq.jobs.values.costs import LONGEST_LEAD, group_rate_key
+from acemq.jobs.values.limits import LONGEST_LEAD, group_rate_key
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
 

@@ -9,7 +9,7 @@ from operator import itemgetter
 
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
 from acemq.jobs.values import JobFetchRequest, Rate, RateLimit, Start, queue_rate_key
-from acemq.jobs.values.costs import (
+from acemq.jobs.values.limits import (
     ENDED_HOLD_KEPT,
     LONGEST_LEAD,
     cost_of,

@@ -10,7 +10,7 @@ import msgspec
 from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
 from acemq.jobs.stores.saga_reasons import as_read, as_stored
 from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Snooze, Start, Succeed
-from acemq.jobs.values.costs import cost_of, own_group_rate
+from acemq.jobs.values.limits import cost_of, own_group_rate
 
 LARGE_CALL_SIZE = 10_000
 """From this length, a job carries the length of its call, so that a fetch can limit the size of its reply."""

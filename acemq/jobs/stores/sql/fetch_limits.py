@@ -12,7 +12,7 @@ from acemq.jobs.stores.sql.rates import allowance
 from acemq.jobs.stores.sql.rows import Row, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Rate, RateLimit
-from acemq.jobs.values.costs import cost_of, own_group_rate
+from acemq.jobs.values.limits import cost_of, own_group_rate
 
 
 class Subqueue(msgspec.Struct, frozen=True):

@@ -23,8 +23,7 @@ from acemq.jobs.stores.sql.rows import Values, to_microseconds
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, is_among
 from acemq.jobs.values import Rate, RateLimit
-from acemq.jobs.values.costs import ENDED_HOLD_KEPT, LONGEST_LEAD, time_for_excess
-from acemq.jobs.values.limits import MAX_RATE
+from acemq.jobs.values.limits import ENDED_HOLD_KEPT, LONGEST_LEAD, MAX_RATE, time_for_excess
 
 _PREFIX = "group:"
 AFTER_GROUP_KEYS = "group;"

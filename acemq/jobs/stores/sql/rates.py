@@ -23,7 +23,7 @@ from acemq.jobs.stores.sql.rows import Row, to_microseconds, to_time
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key
-from acemq.jobs.values.costs import group_rate_key, throttle_key
+from acemq.jobs.values.limits import group_rate_key, throttle_key
 
 HOLD_REMEMBERED_SECONDS = 1.0
 """A busy worker notices so much later that an operator has raised a limit."""

@@ -17,7 +17,7 @@ from acemq.jobs.stores.sql.groups import holds_key
 from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Actor, Purged, Retention
-from acemq.jobs.values.costs import ENDED_HOLD_KEPT, LONGEST_LEAD
+from acemq.jobs.values.limits import ENDED_HOLD_KEPT, LONGEST_LEAD
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
 MAX_DETAILS_PER_TRANSACTION = 5_000

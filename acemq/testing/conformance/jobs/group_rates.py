@@ -11,7 +11,7 @@ import pytest
 from acemq.errors import UnknownQueueError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.values import GROUP_HEADER, FetchedJob, JobView, Rate, RateLimit, Retention, Start, task_rate_key
-from acemq.jobs.values.costs import cost_of, group_limit_of, rate_headers
+from acemq.jobs.values.limits import cost_of, group_limit_of, rate_headers
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

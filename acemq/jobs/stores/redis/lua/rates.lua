@@ -4,7 +4,7 @@ local windows, group_windows, keep_group, reset_group, hold_of, count_held_group
 
 do
   local MAX_OLD_STARTS_PER_STEP = 1000
-  local LONGEST_EXCESS, ENDED_HOLD_KEPT = 24 * 60 * MINUTE, 60 * MINUTE -- as in `acemq.jobs.values.costs`
+  local LONGEST_EXCESS, ENDED_HOLD_KEPT = 24 * 60 * MINUTE, 60 * MINUTE -- as in `acemq.jobs.values.limits`
 
   local Window = {}
   Window.__index = Window

@@ -1,7 +1,7 @@
 -- Deletes what is older than its retention. No key has a time-to-live, as its entries in indexes would stay.
 
 do
-  local LONGEST_LEAD = 24 * 60 * MINUTE -- as in `acemq.jobs.values.costs`
+  local LONGEST_LEAD = 24 * 60 * MINUTE -- as in `acemq.jobs.values.limits`
 
   function steps.lease_retention(request)
     local lease = Store:get('retention')
