@@ -15,7 +15,7 @@ from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.jobs import runtime_of, workers_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.completeness import check_job_store
+from acemq.jobs.stores.registry import check_job_store
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime

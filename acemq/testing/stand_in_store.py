@@ -22,7 +22,7 @@ from acemq.jobs.stores.memory.rows import JobRow
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
 from acemq.jobs.stores.port import JoiningJobStore, StoreCall
 from acemq.jobs.stores.rules import check_new_jobs
-from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
+from acemq.jobs.stores.sagas import SAGA_HEADER, has_begun
 from acemq.jobs.stores.signals import accept, state_for_signal
 from acemq.jobs.tasks.cancels import cancel_now
 from acemq.jobs.tasks.store_loop import StoreLoop

@@ -19,10 +19,9 @@ from acemq.jobs.stores import (
     TransactionalJobWriter,
     TransactionalSignals,
 )
-from acemq.jobs.stores.completeness import check_job_store
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import JoiningJobStore, OpenBlock, StoreCall
-from acemq.jobs.stores.registry import job_store_at, needing_sql
+from acemq.jobs.stores.registry import check_job_store, job_store_at, needing_sql
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
     Actor,

@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
-from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
+from acemq.jobs.stores.sagas import SAGA_HEADER, has_begun
 from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState
 
 SAGA_STEP_NAME_LIMIT = 90

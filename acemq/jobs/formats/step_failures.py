@@ -8,7 +8,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from acemq.jobs.limits import ERROR_LIMIT, TRACEBACK_LIMIT, cut
-from acemq.jobs.stores.saga_marks import IN_STEP
+from acemq.jobs.stores.sagas import IN_STEP
 from acemq.jobs.stores.signals import ALLOW
 from acemq.jobs.values import AttemptRecord, FailureText, JobRecord, JobView
 

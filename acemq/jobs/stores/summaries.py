@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from acemq.core.faults import MASK, SharedText
-from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.sagas import as_read
 from acemq.jobs.values import Cursor, DeadReason, Fault, Point
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)

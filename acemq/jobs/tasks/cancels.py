@@ -7,7 +7,7 @@ from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.limits import NOTE_LIMIT, PRIORITIES, cut
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.stores.saga_marks import has_begun
+from acemq.jobs.stores.sagas import has_begun
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.values import (
     Actor,

@@ -12,8 +12,8 @@ import msgspec
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.saga_log import log_of
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.half_done import SAGA_PREFIX
 from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
+from acemq.jobs.stores.sagas import SAGA_PREFIX
 from acemq.jobs.stores.signals import ENQUEUED, PREFIX, Entries
 from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children, was_cancelled
 from acemq.jobs.tasks.enqueueing import JobHandle

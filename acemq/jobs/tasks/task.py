@@ -48,7 +48,7 @@ from acemq.jobs.limits import (
     check_span,
     check_text,
 )
-from acemq.jobs.stores.saga_marks import SAGA_HEADER
+from acemq.jobs.stores.sagas import SAGA_HEADER
 from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall, JobContext

@@ -13,8 +13,8 @@ from acemq.jobs import Jobs, Place
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.tasks.breaker_aliases import follower_of
 from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
 from acemq.jobs.values.lag import LATE_AFTER, lag_of

@@ -19,7 +19,7 @@ from acemq.jobs.admin.readers import ALL, check_filter, read_page
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import Cursor, Requeue

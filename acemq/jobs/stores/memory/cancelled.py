@@ -4,9 +4,9 @@ from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
 
 from acemq.jobs.stores.cancelled import Follower
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.values import DeadReason
 
 

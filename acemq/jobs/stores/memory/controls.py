@@ -9,7 +9,6 @@ from typing import Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores.cancelled import purge_cancelled
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.memory.cancelled import MemoryCancelledJobs
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.results import purge_results
@@ -28,6 +27,7 @@ from acemq.jobs.stores.rules import (
     describe_keep,
     storable,
 )
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.stores.transitions import StoredBreaker, breaker_forced
 from acemq.jobs.values import (
     Acted,

@@ -12,11 +12,11 @@ from acemq.core.clock import Clock
 from acemq.errors import StoreFullError, StoreUnavailableError
 from acemq.jobs.stores.changes import Changes
 from acemq.jobs.stores.deaths import Death, Deaths
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.memory.order import JobOrder
 from acemq.jobs.stores.memory.rates import StartTimes
 from acemq.jobs.stores.memory.rows import ActiveJobs, JobRow
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome, StoredBreaker
 from acemq.jobs.values import (
     AttemptRecord,

@@ -10,7 +10,7 @@ from acemq.jobs.stores.redis.rows import job_record
 from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.searching import JobSearch, entry_of
 from acemq.jobs.stores.rules import check_page
-from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.sagas import as_read
 from acemq.jobs.stores.summaries import group_faults, sum_series
 from acemq.jobs.values import (
     AttemptRecord,

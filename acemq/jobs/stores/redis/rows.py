@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
-from acemq.jobs.stores.saga_reasons import as_read, as_stored
+from acemq.jobs.stores.sagas import as_read, as_stored
 from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Snooze, Start, Succeed
 from acemq.jobs.values.limits import cost_of, own_group_rate
 

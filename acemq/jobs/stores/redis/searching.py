@@ -4,7 +4,7 @@ import heapq
 
 from acemq.jobs.stores.redis.encoding import STAMP_LENGTH, stamp, to_datetime
 from acemq.jobs.stores.redis.runner import RedisJobRunner
-from acemq.jobs.stores.saga_reasons import stored_filter
+from acemq.jobs.stores.sagas import stored_filter
 from acemq.jobs.values import Cursor, JobFilter, Place
 
 _FIELDS = (

@@ -8,7 +8,7 @@ from itertools import takewhile
 import sqlalchemy as sa
 
 from acemq.jobs.stores.cancelled import CANCELLED_PER_PAGE, Follower
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.stores.sql.dead import delete_ended
 from acemq.jobs.stores.sql.retaining import within_detail_limit
 from acemq.jobs.stores.sql.rows import Row, to_microseconds

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import check_not_built_in, storable
-from acemq.jobs.stores.saga_marks import SAGA_HEADER, has_begun
+from acemq.jobs.stores.sagas import SAGA_HEADER, has_begun
 from acemq.jobs.stores.sql.audit import audit_row, write_audit
 from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs

@@ -13,8 +13,8 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 
 from acemq.jobs.stores.deaths import Death
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, needs_inspection, storable
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT, may_be_half_done
 from acemq.jobs.stores.sql.leases import free_keys
 from acemq.jobs.stores.sql.rows import (
     DELAY_VIEWS,

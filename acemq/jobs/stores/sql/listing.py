@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import check_page, storable
-from acemq.jobs.stores.saga_reasons import MARKS, stored_filter
+from acemq.jobs.stores.sagas import MARKS, stored_filter
 from acemq.jobs.stores.sql.ending import MINUTE
 from acemq.jobs.stores.sql.fetching import SUBQUEUES_PER_STATEMENT
 from acemq.jobs.stores.sql.groups import holds_key, select_hold

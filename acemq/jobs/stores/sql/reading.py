@@ -9,7 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT
-from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.sagas import as_read
 from acemq.jobs.stores.sql.fetching import CLOSED
 from acemq.jobs.stores.sql.groups import group_of
 from acemq.jobs.stores.sql.rates import rate_holds

@@ -6,8 +6,8 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import WORKER_KEPT, describe_keep
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.controls import lock_queue
 from acemq.jobs.stores.sql.dead import delete_ended

@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.sagas import as_read
 from acemq.jobs.values import (
     DeadReason,
     FencedId,

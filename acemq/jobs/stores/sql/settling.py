@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import storable
-from acemq.jobs.stores.saga_reasons import as_stored
+from acemq.jobs.stores.sagas import as_stored
 from acemq.jobs.stores.sql import fetching
 from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, count_of_attempts, lock_runs

@@ -13,7 +13,7 @@ from acemq.errors import FatalError, JobRefusedError, NotWaitingError, StoreErro
 from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import storable
-from acemq.jobs.stores.saga_marks import has_begun
+from acemq.jobs.stores.sagas import has_begun
 from acemq.jobs.stores.signals import name_and_number, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.signals import open_waits, unread_signals
 from acemq.jobs.tasks.store_loop import try_again

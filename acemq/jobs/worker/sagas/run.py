@@ -32,8 +32,7 @@ from acemq.jobs.formats.headers import timeout_of
 from acemq.jobs.formats.notes import Stamp
 from acemq.jobs.formats.saga_log import BEGAN_STEP, LogEntry, SagaStepState, log_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
-from acemq.jobs.stores.saga_marks import IN_STEP, has_begun
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT, IN_STEP, has_begun
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.tasks import cancels
 from acemq.jobs.tasks.context import within_step

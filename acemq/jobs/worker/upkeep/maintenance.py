@@ -8,7 +8,7 @@ from datetime import timedelta
 from acemq.core.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.formats.saga_log import is_saga
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.values import Actor, DeadReason, JobFilter, Place, Requeue
 from acemq.jobs.values.lag import lag_of
 from acemq.jobs.worker.context import WorkerContext

@@ -8,7 +8,7 @@ from typing import Any
 
 from acemq.core.clock import MovableClock
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.completeness import check_job_store
+from acemq.jobs.stores.registry import check_job_store
 from acemq.jobs.values import (
     Actor,
     Bury,

@@ -298,7 +298,7 @@ do
     Failures:put(job.id, failure)
   end
 
-  -- Follows `acemq.jobs.stores.half_done`.
+  -- Follows `acemq.jobs.stores.sagas`.
   HALF_DONE_FAULT = 'half-done'
 
   local function is_half_done(job)

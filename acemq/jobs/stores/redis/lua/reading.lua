@@ -165,7 +165,7 @@ do
     return count
   end
 
-  -- `mark` is not stored. It begins the type of the error, as `acemq.jobs.stores.saga_reasons` says.
+  -- `mark` is not stored. It begins the type of the error, as `acemq.jobs.stores.sagas` says.
   local function field_of(job, name)
     if name == 'mark' then
       return string.match(job.error_type or '', '^%l+: ') or ''

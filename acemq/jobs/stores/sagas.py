@@ -1,12 +1,36 @@
-"""The stored form of the reasons `compensated` and `unresolved`.
+"""What every job store knows of sagas."""
 
-The stored reasons are those of version 0.1, which had no sagas. So a shared store writes the nearest of them, and
-marks the type of the error with the true one: `compensated: ConnectionError`.
-"""
+from collections.abc import Iterable
 
 from msgspec.structs import replace
 
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord, JobStatus
+
+# How a store knows a saga, and whether that has steps to undo.
+
+
+SAGA_HEADER = "acemq-saga"
+"""Marks the job of a saga, so that programs without the task treat it as one."""
+IN_STEP = "step "
+"""Begins the text of a run that has ended within a step."""
+
+
+def has_begun(runs: Iterable[AttemptRecord]) -> bool:
+    """Whether a step may have had an effect, also one without a record.
+
+    A run that has expired, or has snoozed outside a step, has called none.
+    """
+    return any(
+        (run.text or "").startswith(IN_STEP) if run.outcome == "snoozed" else run.reason is not DeadReason.EXPIRED
+        for run in runs
+    )
+
+
+# The stored form of the reasons `compensated` and `unresolved`.
+#
+# The stored reasons are those of version 0.1, which had no sagas. So a shared store writes the nearest of them, and
+# marks the type of the error with the true one: `compensated: ConnectionError`.
+
 
 _STORED_AS = {DeadReason.COMPENSATED: DeadReason.CANCELLED, DeadReason.UNRESOLVED: DeadReason.FATAL}
 _MARKED = {stored: reason for reason, stored in _STORED_AS.items()}
@@ -45,3 +69,20 @@ def _mark(reason: DeadReason) -> str:
 
 
 MARKS = tuple(map(_mark, _STORED_AS))
+
+
+# Gives one fault to all sagas that die between their start and their end.
+#
+# Stores have an index of faults. By it these sagas are found among any number of dead jobs, and the retention keeps
+# them.
+
+
+SAGA_PREFIX = "saga."
+"""Begins the name of the task of each saga."""
+HALF_DONE_FAULT = "half-done"
+
+
+def may_be_half_done(task: str, reason: DeadReason, failure: FailureText | None) -> bool:
+    """Whether the job is half done, if it has run and has no limit of attempts or age. A saga has neither."""
+    is_clean = reason in (DeadReason.EXPIRED, DeadReason.DEPENDENCY) or is_compensated(reason, failure)
+    return task.startswith(SAGA_PREFIX) and not is_clean
