@@ -1,15 +1,14 @@
 """The controls of operators, and the retention, in a job store in memory."""
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
 from typing import Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.jobs.stores.cancelled import purge_cancelled
-from acemq.jobs.stores.memory.cancelled import MemoryCancelledJobs
+from acemq.jobs.stores.cancelled import Follower, purge_cancelled
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.results import purge_results
 from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
@@ -360,3 +359,33 @@ def _key_is_held(data: JobData, row: JobRow, now: datetime) -> bool:
 
 def _needs_key(row: JobRow) -> bool:
     return row.dedupe is not None and row.dedupe.until is Until.DONE
+
+
+# The operations of `acemq.jobs.stores.cancelled` in memory.
+
+
+class MemoryCancelledJobs:
+    """No operation waits, so no job changes between two of them."""
+
+    def __init__(self, data: JobData, until: datetime) -> None:
+        self._data, self._until = data, until
+
+    def _is_expired(self, row: JobRow) -> bool:
+        is_old = row.finished_at is not None and row.finished_at <= self._until
+        return is_old and self._data.keep_dead.get(row.queue) is None
+
+    async def expired(self) -> AsyncGenerator[Sequence[str]]:
+        rows = (row for row in self._data.dead.values() if row.reason in (DeadReason.CANCELLED, DeadReason.COMPENSATED))
+        yield [row.id for row in rows if row.fault != HALF_DONE_FAULT and self._is_expired(row)]
+
+    async def followers(self, ids: Sequence[str]) -> Sequence[Follower]:
+        dead = self._data.dead
+        return [
+            Follower(row.id, job_id, self._is_expired(row))
+            for job_id in ids
+            for row in map(dead.get, dead[job_id].dependants or ())
+            if row is not None and row.reason is DeadReason.DEPENDENCY
+        ]
+
+    async def delete(self, ids: Sequence[str]) -> int:
+        return sum(self._data.delete(self._data.dead, job_id) for job_id in ids)
