@@ -1,15 +1,15 @@
 """The changes that operators and the retention make to a job store in Redis."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import AsyncGenerator, Sequence
 from datetime import timedelta
+from typing import Literal
 
 from acemq.errors import StaleRevisionError
-from acemq.jobs.stores.cancelled import purge_cancelled
-from acemq.jobs.stores.redis.cancelled import RedisCancelledJobs
-from acemq.jobs.stores.redis.encoding import from_lua
+from acemq.jobs.stores.cancelled import CANCELLED_PER_PAGE, Follower, purge_cancelled
 from acemq.jobs.stores.redis.reading import RedisJobReading
-from acemq.jobs.stores.redis.rows import StoredCall, job_record, large_size
+from acemq.jobs.stores.redis.rows import StoredCall, from_lua, job_record, large_size
+from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.rules import (
     SAMPLE_SIZE,
     WORKER_KEPT,
@@ -152,3 +152,32 @@ class RedisJobControls(RedisJobReading):
         if retention.cancelled is None:
             return purged
         return await purge_cancelled(RedisCancelledJobs(self._runner, retention.cancelled), purged, most)
+
+
+# The operations of `acemq.jobs.stores.cancelled` in Redis.
+
+
+class RedisCancelledJobs:
+    def __init__(self, runner: RedisJobRunner, kept: timedelta) -> None:
+        self._runner, self._kept = runner, kept
+
+    async def expired(self) -> AsyncGenerator[Sequence[str]]:
+        after: str | Literal[False] = ""
+        while after is not False:
+            ids, after = await self._runner.step("cancelled", kept=self._kept, after=after, most=CANCELLED_PER_PAGE)
+            yield ids
+
+    async def followers(self, ids: Sequence[str]) -> Sequence[Follower]:
+        followers: list[Follower] = []
+        after = ""
+        while ids:
+            found, searched, after = await self._runner.step(
+                "followers", ids=ids, kept=self._kept, after=after, most=CANCELLED_PER_PAGE
+            )
+            followers += (Follower(*each) for each in found)
+            ids = ids[searched:]
+        return followers
+
+    async def delete(self, ids: Sequence[str]) -> int:
+        deleted: int = await self._runner.step("delete_expired", ids=ids, kept=self._kept)
+        return deleted

@@ -5,10 +5,9 @@ from typing import Any
 import msgspec
 from msgspec.structs import asdict, replace
 
-from acemq.jobs.stores.redis.encoding import from_lua, to_datetime
-from acemq.jobs.stores.redis.rows import new_job
+from acemq.jobs.stores.redis.reading import entry_of
+from acemq.jobs.stores.redis.rows import from_lua, new_job, to_datetime
 from acemq.jobs.stores.redis.runner import RedisJobRunner
-from acemq.jobs.stores.redis.searching import entry_of
 from acemq.jobs.stores.rules import check_new_jobs, check_page, unreadable_schedule
 from acemq.jobs.values import Actor, Cursor, JobStoreCapabilities, Page
 from acemq.jobs.values.schedules import (

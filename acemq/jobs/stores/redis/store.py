@@ -15,7 +15,7 @@ from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.redis import rows
 from acemq.jobs.stores.redis.controls import RedisJobControls
-from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
+from acemq.jobs.stores.redis.rows import for_lua, from_lua, to_datetime, to_microseconds
 from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.schedules import RedisSchedules
 from acemq.jobs.stores.rules import check_new_jobs, needs_room
