@@ -8,7 +8,7 @@ from alembic.operations import Operations
 from sqlalchemy.dialects import mysql
 
 from acemq import DbJobStore, DbOutboxStore
-from acemq.jobs.stores.sql.ddl import job_tables_sql
+from acemq.jobs.stores.sql.schema import job_tables_sql
 from acemq.transports.sql import schema
 from tests.transports.sql.engines import engine_for
 

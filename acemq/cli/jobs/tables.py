@@ -26,7 +26,7 @@ def print_schema(
 ) -> None:
     """Print the SQL that creates the tables of a job store. `acemq tables sql` covers all tables."""
     with report_errors(Output(as_json=False)), needing_sql():
-        from acemq.jobs.stores.sql.ddl import job_tables_sql
+        from acemq.jobs.stores.sql.schema import job_tables_sql
 
         print(job_tables_sql(database, prefix=prefix, schema=schema), end="")
 

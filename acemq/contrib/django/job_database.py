@@ -26,15 +26,14 @@ from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling, signals
-from acemq.jobs.stores.sql.errors import kind_of
-from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of, notify_workers
 from acemq.jobs.stores.sql.postgresql_insert import insert_at_once, with_array_literals
 from acemq.jobs.stores.sql.results import NewStep, record_new_step
 from acemq.jobs.stores.sql.rows import PENDING, Values, to_microseconds, to_record, to_time
-from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.schema import TableLayout
+from acemq.jobs.stores.sql.step_runner import kind_of
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.transaction import JobTransaction, latest_rows
 from acemq.jobs.values import EncodedResult, FencedId, Inserted, NewJob, Signal, Succeed
 
 

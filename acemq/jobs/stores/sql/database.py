@@ -16,18 +16,20 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from acemq._drivers.django_read_only import writable
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
-from acemq._drivers.sql.dialects import SQLITE, find_dialect
+from acemq._drivers.sql.dialects import POSTGRESQL, SQLITE, find_dialect
 from acemq._drivers.sql.errors import is_refused_login, is_server_full
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit, drop_kept_limit
 from acemq._drivers.sql.isolation import begin_at, isolation_level
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
+from acemq._drivers.sql.server import read_server_info
 from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
+from acemq._drivers.sql.statements import decode_text
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import TaskSet
+from acemq.core.transport import ServerTooOld
 from acemq.errors import ConfigurationError, StoreUnavailableError
-from acemq.jobs.stores.sql.connecting import check_file
 from acemq.jobs.stores.sql.frozen import OWN_SETTINGS
 from acemq.jobs.stores.sql.tables import MYSQL
 
@@ -195,3 +197,40 @@ def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
     if not (folder := Path(url.database or "").parent).is_dir():
         raise ConfigurationError(f"there is no folder {str(folder)!r} for the SQLite file; make it first")
     return SqliteFile(url, durability)
+
+
+# Refuses a database in which a job could be stored and its end could not.
+
+
+MIN_PACKET_BYTES = 4 * 2**20
+"""An edited job has two payloads, and a statement may send each byte as two."""
+
+
+def check_file(url: sa.URL) -> None:
+    if not url.database or ":memory:" in url.database or url.query.get("mode") == "memory":
+        raise ConfigurationError(
+            "jobs in memory would be lost with the process: name a file, sqlite:///jobs.db, or use MemoryJobStore()"
+        )
+
+
+def check_server(connection: sa.Connection) -> None:
+    if fault := _fault_of(connection):
+        raise StoreUnavailableError(fault, transient=False)
+
+
+def _fault_of(connection: sa.Connection) -> str | None:
+    def ask(sql: str) -> str:
+        return decode_text(connection.exec_driver_sql(sql).scalar())
+
+    try:
+        server = read_server_info(connection)
+    except ServerTooOld as error:
+        return str(error)
+    lacks = "lacks characters that the error of a job may have"
+    if server.dialect is POSTGRESQL and (encoding := ask("SHOW server_encoding")) not in ("UTF8", "SQL_ASCII"):
+        return f"the database's encoding {encoding} {lacks}; keep jobs in a database with ENCODING 'UTF8'"
+    if server.dialect.kind == "mysql" and (charset := ask("SELECT @@character_set_client")) != "utf8mb4":
+        return f"the connection's character set {charset} {lacks}; connect with charset=utf8mb4"
+    if server.max_packet is not None and server.max_packet < MIN_PACKET_BYTES:
+        return f"max_allowed_packet={server.max_packet} is too small for large jobs; set {MIN_PACKET_BYTES} or more"
+    return None

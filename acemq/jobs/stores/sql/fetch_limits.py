@@ -7,10 +7,10 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.jobs.stores.sql.groups import UNGROUPED
-from acemq.jobs.stores.sql.held_groups import HeldGroups
 from acemq.jobs.stores.sql.rates import allowance
 from acemq.jobs.stores.sql.rows import Row, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.turns import HeldGroups
 from acemq.jobs.values import Rate, RateLimit
 from acemq.jobs.values.limits import cost_of, own_group_rate
 

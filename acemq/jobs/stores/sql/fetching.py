@@ -19,7 +19,6 @@ import sqlalchemy as sa
 from acemq.jobs.stores.sql import followups
 from acemq.jobs.stores.sql.fetch_limits import FetchLimits, Subqueue, is_taken
 from acemq.jobs.stores.sql.groups import SUBQUEUE_KEY, TURNS, UNGROUPED, select_in
-from acemq.jobs.stores.sql.held_groups import HeldGroups
 from acemq.jobs.stores.sql.rates import queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
@@ -35,7 +34,7 @@ from acemq.jobs.stores.sql.rows import (
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of
-from acemq.jobs.stores.sql.turns import Lane, Turns, in_turns, oldest_first, round_robin
+from acemq.jobs.stores.sql.turns import HeldGroups, Lane, Turns, in_turns, oldest_first, round_robin
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest
 
 SUBQUEUES_PER_STATEMENT = 100

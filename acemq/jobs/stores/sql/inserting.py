@@ -1,7 +1,7 @@
 """Stores new jobs, with their dedupe keys and tags."""
 
 import secrets
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence, Set
 from contextlib import nullcontext
 from functools import lru_cache
 from itertools import groupby
@@ -9,15 +9,24 @@ from operator import itemgetter
 from typing import Any
 
 import sqlalchemy as sa
+from msgspec import structs
 
-from acemq.jobs.stores.sql import debounce, waits
-from acemq.jobs.stores.sql.groups import select_in, turns_of
+from acemq.jobs.stores.sql import waits
+from acemq.jobs.stores.sql.groups import select_in, turn_of, turns_of
 from acemq.jobs.stores.sql.put_off import were_put_off
-from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
-from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.rows import (
+    PENDING,
+    UNTIL_DONE,
+    UNTIL_STARTED,
+    Row,
+    Values,
+    dedupe_until,
+    new_row,
+    to_microseconds,
+)
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
-from acemq.jobs.values import Inserted, NewJob, Until
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of, latest_rows
+from acemq.jobs.values import Dedupe, Inserted, NewJob, Until
 
 type _Key = tuple[str, str]
 """A task, and one of its dedupe keys."""
@@ -38,7 +47,7 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
     dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
     # This comes first, as it also tells the time.
     shared = ensure_subqueues(tx, {(job.queue, job.task, job.node, -job.priority) for job in jobs})
-    keyed = debounce.keyed_jobs(jobs, there)
+    keyed = keyed_jobs(jobs, there)
     owners = _take_keys(tx, keyed)
     rows: list[Values] = []
     for job in jobs:
@@ -56,7 +65,7 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         (tx.insert_missing if repeated else tx.insert)(tx.tables.jobs, chunk)
     for chunk in chunks(tags):
         tx.insert_missing(tx.tables.tags, chunk)
-    debounce.replace(tx, keyed, owners)
+    replace(tx, keyed, owners)
     return [Inserted(owners.get(job.id, job.id), owners.get(job.id, job.id) == job.id) for job in jobs]
 
 
@@ -98,7 +107,7 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         assert job.dedupe is not None
         first.setdefault((job.task, job.dedupe.key), job)
     owners = former | _take(tx, {key: key_row(job, tx.now) for key, job in first.items() if key not in former})
-    replaceable = debounce.lock_waiting(tx, jobs, owners)
+    replaceable = lock_waiting(tx, jobs, owners)
     held_up = _held_up_owners(tx, first, owners)
     found: dict[str, str] = {}
     taken_over: dict[_Key, Values] = {}
@@ -198,3 +207,64 @@ def _select_owners(t: sa.Table, keys: Sequence[_Key]) -> sa.Select[Any]:
 
 def _by_key(rows: Sequence[Row]) -> dict[_Key, str]:
     return {(row["task"], row["dedupe_key"]): row["job_id"] for row in rows}
+
+
+# Gives a waiting job the call and the due time of a new job with its dedupe key.
+
+
+_REPLACED = ("payload", "content_type", "headers", "due_at", "eligible_since", "scheduled_for", "waiting")
+_NOT_FETCHED = dict.fromkeys(("worker", "fetch_id", "lease_until"))
+
+
+def keyed_jobs(jobs: Sequence[NewJob], stored: Set[str]) -> list[NewJob]:
+    """Return the jobs of a batch that still need their dedupe key. None replaces a later one that is `stored`."""
+    taken = set[tuple[str, str]]()
+    keyed = list[NewJob]()
+    for job in reversed(jobs):
+        if job.dedupe is None:
+            continue
+        if job.id in stored:
+            taken.add((job.task, job.dedupe.key))
+        elif (job.task, job.dedupe.key) in taken:
+            keyed.append(structs.replace(job, dedupe=Dedupe(job.dedupe.key, job.dedupe.until)))
+        else:
+            keyed.append(job)
+    return keyed[::-1]
+
+
+def lock_waiting(
+    tx: JobTransaction, jobs: Sequence[NewJob], owners: Mapping[tuple[str, str], str]
+) -> dict[str, str | None]:
+    """Return the `lock` of each job that may be replaced, stored or of this batch. `owners`: the job of each key.
+
+    It skips a job that another transaction has locked. A start locks the job and then its key, so to wait with the
+    key in this transaction would deadlock.
+    """
+    j = tx.tables.jobs
+    wanted = {owners[job.task, job.dedupe.key] for job in jobs if job.dedupe and job.dedupe.replace}
+    found = {job.id: job.lock for job in jobs if job.dedupe and job.dedupe.until is Until.STARTED}
+    for chunk in chunks(wanted - found.keys()):
+        waiting = sa.select(j.c.id, j.c.lock_key).where(
+            tx.by_id(j, chunk), j.c.dedupe_until == UNTIL_STARTED, j.c.attempt == 0
+        )
+        found.update((row["id"], row["lock_key"]) for row in tx.lock(tx.through_key(waiting), skip=True))
+    return found
+
+
+def replace(tx: JobTransaction, jobs: Sequence[NewJob], owners: Mapping[str, str]) -> None:
+    """Change the jobs that this transaction has locked or stored. `owners`: which job has the dedupe key of which."""
+    j = tx.tables.jobs
+    latest = {owners[job.id]: job for job in jobs if job.dedupe and job.dedupe.replace and owners[job.id] != job.id}
+    for chunk in chunks(latest):
+        changes: list[Values] = []
+        # With a lock, as a caller's snapshot may be older than the job.
+        columns = j.c["id", "queue", "state", "revision", "turn"]
+        for old in tx.lock(sa.select(*columns).where(tx.by_id(j, chunk))):
+            new = new_row(latest[old["id"]], tx.now)
+            # The start of a fetched job now fails. A blocked job stays blocked.
+            kept = {"id": old["id"], "state": min(old["state"], PENDING), "revision": old["revision"] + 1}
+            group = latest[old["id"]].group
+            kept["turn"] = None if group is None and old["turn"] is None else turn_of(group)
+            changes.append({**kept, **_NOT_FETCHED, **{name: new[name] for name in _REPLACED}})
+            tx.wakes.add(old["queue"])
+        tx.update_each(j, changes)

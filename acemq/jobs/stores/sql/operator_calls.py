@@ -6,24 +6,11 @@ from functools import partial
 from typing import Protocol
 
 from acemq.jobs.stores.rules import check_page, details_of
-from acemq.jobs.stores.sql import (
-    breakers,
-    cancels,
-    controls,
-    dead,
-    groups,
-    listing,
-    reading,
-    retaining,
-    schedules,
-    start_permits,
-)
+from acemq.jobs.stores.sql import cancels, controls, dead, groups, listing, reading, retaining, schedules, start_permits
 from acemq.jobs.stores.sql.audit import write_audit
-from acemq.jobs.stores.sql.results import (
-    read_results,
-)
+from acemq.jobs.stores.sql.results import read_results
 from acemq.jobs.stores.sql.rows import to_time
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.transaction import JobTransaction, latest_rows
 from acemq.jobs.stores.sql.waits import count_dependencies
 from acemq.jobs.values import (
     Acted,
@@ -137,7 +124,7 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
         return await self._runner.read(partial(listing.series, since=since, step=step, queue=queue))
 
     async def breakers(self) -> list[BreakerState]:
-        return await self._runner.read(breakers.breakers)
+        return await self._runner.read(controls.breakers)
 
     async def workers(self) -> list[WorkerRecord]:
         return await self._runner.read(reading.workers)
@@ -187,7 +174,7 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
         return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))
 
     async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState:
-        return await self._runner.run(partial(breakers.force, task=task, open_=open_, actor=actor))
+        return await self._runner.run(partial(controls.force, task=task, open_=open_, actor=actor))
 
     async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord:
         return await self._runner.run(partial(dead.edit_dead, edit=edit, actor=actor))
@@ -211,3 +198,35 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
 
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
         await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))
+
+
+# The calls of a job store in a database, made in the transaction of their caller.
+
+
+class Join(Protocol):
+    """Runs a step at once, on the caller's connection."""
+
+    def __call__[R](self, work: Callable[[JobTransaction], R], /) -> R: ...
+
+
+class _JoinedSteps:
+    def __init__(self, dialect: str, join: Join) -> None:
+        self.dialect = dialect
+        self._join = join
+
+    async def run[R](self, work: Callable[[JobTransaction], R]) -> R:
+        def write(tx: JobTransaction) -> R:
+            with latest_rows(tx.connection):
+                return work(tx)
+
+        return self._join(write)
+
+    async def read[R](self, work: Callable[[JobTransaction], R]) -> R:
+        return self._join(work)
+
+
+class JoinedStore(SqlOperatorCalls[_JoinedSteps]):
+    """Its calls never suspend. A list of jobs needs a dedupe key, or it changes the settings of the planner."""
+
+    def __init__(self, dialect: str, join: Join) -> None:
+        self._runner = _JoinedSteps(dialect, join)

@@ -18,12 +18,12 @@ from acemq.jobs.stores.sql import postgresql_statements as sql
 from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
 from acemq.jobs.stores.sql.kept_connection import KeptDriverConnection, has_given_up_wait
-from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
 from acemq.jobs.stores.sql.postgresql_fetch import FastFetches
 from acemq.jobs.stores.sql.postgresql_insert import JobBatch
 from acemq.jobs.stores.sql.results import NewStep, to_encoded
 from acemq.jobs.stores.sql.rows import Row, maybe_microseconds, to_array, to_microseconds, to_time
+from acemq.jobs.stores.sql.schema import TableLayout
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT
 from acemq.jobs.stores.sql.turns import Turns
 from acemq.jobs.values import (

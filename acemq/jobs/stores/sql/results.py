@@ -11,8 +11,7 @@ from acemq._drivers.sql.compiled import execute_compiled
 from acemq.jobs.stores.signals import is_progress
 from acemq.jobs.stores.sql.postgresql_statements import RECORD_NEW_STEP, statement_for
 from acemq.jobs.stores.sql.rows import RUNNING, Row, Values, sorted_ids
-from acemq.jobs.stores.sql.snapshots import latest_rows
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks, clock_of, latest_rows
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 MAX_SHARED_STEPS = 100

@@ -1,11 +1,15 @@
 """Deletes what is older than the retention."""
 
-from collections.abc import Iterator
+from collections.abc import AsyncGenerator, Iterator, Sequence
 from datetime import timedelta
+from functools import partial
+from itertools import takewhile
+from operator import itemgetter
 from typing import Any
 
 import sqlalchemy as sa
 
+from acemq.jobs.stores.cancelled import CANCELLED_PER_PAGE, Follower
 from acemq.jobs.stores.rules import WORKER_KEPT, describe_keep
 from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.stores.sql.audit import write_audit
@@ -14,9 +18,11 @@ from acemq.jobs.stores.sql.dead import delete_ended
 from acemq.jobs.stores.sql.ending import MINUTE
 from acemq.jobs.stores.sql.group_rates import AFTER_GROUP_KEYS, is_ahead, purge_idle_groups
 from acemq.jobs.stores.sql.groups import holds_key
-from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds
+from acemq.jobs.stores.sql.inserting import ensure_subqueues
+from acemq.jobs.stores.sql.rows import Row, maybe_microseconds, to_microseconds
+from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import Actor, Purged, Retention
+from acemq.jobs.values import Actor, DeadReason, Purged, Retention
 from acemq.jobs.values.limits import ENDED_HOLD_KEPT, LONGEST_LEAD
 from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
@@ -141,3 +147,90 @@ def _delete(tx: JobTransaction, table: sa.Table, where: sa.ColumnElement[bool], 
     rows = tx.lock(sa.select(*table.primary_key).where(where).limit(most), skip=True)
     tx.delete_each(table, rows)
     return len(rows)
+
+
+# The operations of `acemq.jobs.stores.cancelled` in a database.
+
+
+class SqlCancelledJobs:
+    def __init__(self, runner: Runner, kept: timedelta, now: int) -> None:
+        self._runner = runner
+        self._until = now - to_microseconds(kept)
+
+    async def expired(self) -> AsyncGenerator[Sequence[str]]:
+        last: Row | None = None
+        while rows := await self._runner.read(partial(self._page, after=last)):
+            yield [row["id"] for row in rows]
+            last = rows[-1]
+
+    def _page(self, tx: JobTransaction, after: Row | None) -> Sequence[Row]:
+        d, q = tx.tables.dead.c, tx.tables.queues.c
+        old = sa.select(d.id, d.dead_at).where(
+            d.reason == DeadReason.CANCELLED.value,  # A compensated saga is stored with this reason.
+            d.dead_at <= self._until,
+            d.queue.not_in(sa.select(q.name).where(q.keep_dead.is_not(None))),
+            sa.func.coalesce(d.fault, "") != HALF_DONE_FAULT,
+        )
+        if after is not None:
+            old = old.where(d.dead_at >= after["dead_at"], (d.dead_at > after["dead_at"]) | (d.id > after["id"]))
+        return tx.all(old.order_by(d.dead_at, d.id).limit(CANCELLED_PER_PAGE))
+
+    async def followers(self, ids: Sequence[str]) -> Sequence[Follower]:
+        return await self._runner.read(partial(self._followers, ids=ids))
+
+    def _followers(self, tx: JobTransaction, ids: Sequence[str]) -> list[Follower]:
+        d, w, q = tx.tables.dead, tx.tables.waits, tx.tables.queues
+        waiting = w.join(d, d.c.id == w.c.job_id).outerjoin(q, q.c.name == d.c.queue)
+        found = sa.select(d.c.id, w.c.parent, d.c.reason, d.c.dead_at, q.c.keep_dead).select_from(waiting)
+        return [
+            Follower(row["id"], row["parent"], row["dead_at"] <= self._until and row["keep_dead"] is None)
+            for row in tx.all(found.where(tx.by_id(w, ids, "parent")))
+            if row["reason"] == DeadReason.DEPENDENCY  # In the statement, it could make that read all such jobs.
+        ]
+
+    async def delete(self, ids: Sequence[str]) -> int:
+        return await self._runner.run(partial(self._delete, ids=ids))
+
+    def _delete(self, tx: JobTransaction, ids: Sequence[str]) -> int:
+        d = tx.tables.dead
+        rows = tx.lock(tx.through_key(sa.select(d.c.id, d.c.dead_at).where(tx.by_id(d, ids))), skip=True)
+        expired = {row["id"] for row in rows if row["dead_at"] <= self._until}
+        chosen = list(takewhile(expired.__contains__, ids))
+        while len(within_detail_limit(tx, sorted(chosen))) < len(chosen):
+            del chosen[len(chosen) // 2 :]
+        delete_ended(tx, d, chosen)
+        return len(chosen)
+
+
+# Deletes the rows of sub-queues without jobs, and restores those that are missing.
+#
+# A row can be missing after a partial restore. Its jobs are not fetched until this hourly pass has restored it.
+#
+# An enqueue does not lock the row that it finds, and may commit much later. So an unused row is first only marked, with
+# the negative time as its `nonce`. Fetches still read a marked row, but an enqueue adds a new one.
+
+
+REPAIR_INTERVAL = 60 * MINUTE
+MARKED_ROW_KEPT = 24 * 60 * MINUTE
+
+_KEY = ("queue", "task", "node", "rank_key")
+type _Key = tuple[str, str, str, int]
+_key_of = itemgetter(*_KEY)
+
+
+def in_use(tx: JobTransaction) -> set[_Key]:
+    """Return the sub-queues that have jobs. It reads all active jobs."""
+    return set(map(_key_of, tx.all(sa.select(*tx.tables.jobs.c[_KEY]).distinct())))
+
+
+def repair(tx: JobTransaction, used: set[_Key]) -> None:
+    t = tx.tables.subqueue_rows
+    rows = tx.all(sa.select(t).order_by(*t.primary_key))
+    ensure_subqueues(tx, used)
+    tx.wakes.update(queue for queue, *_ in used - set(map(_key_of, rows)))
+    unused = [row for row in rows if row["nonce"] >= 0 and _key_of(row) not in used]
+    newer = used | set(map(_key_of, unused))
+    marked = [row for row in rows if row["nonce"] < 0]
+    old = [row for row in marked if _key_of(row) in newer or -row["nonce"] + MARKED_ROW_KEPT <= tx.now]
+    tx.delete_each(t, [*unused, *old])
+    tx.insert_missing(t, [{**row, "nonce": -tx.now} for row in unused])

@@ -4,12 +4,15 @@ from uuid import uuid4
 
 import msgspec
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, compiled, create_schema, creating, creating_schema, script
+from acemq._drivers.sql.dialects import DIALECTS, find_dialect
+from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
-from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added
-from acemq.errors import SchemaMissingError
-from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added, upgrade
+from acemq.errors import ConfigurationError, SchemaMissingError
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables, shared_tables
 
 VERSION = 2
 """Version 2.1 has added groups. Its row still says 2, because workers refuse a higher number than their own."""
@@ -129,3 +132,50 @@ def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -
     for table in tables.all:
         if any(table.name == each.name for each in found.missing):
             table.create(connection)
+
+
+# The statements that create the tables, as text for an administrator.
+
+
+def job_tables_sql(database: str, *, prefix: str = "acemq_", schema: str | None = None) -> str:
+    """Return the statements for `postgresql`, `mariadb`, `mysql` or `sqlite`."""
+    if database not in DIALECTS:
+        raise ConfigurationError(f"{database!r} is no database of jobs; name one of {', '.join(DIALECTS)}")
+    tables = shared_tables(database, prefix, schema)
+    # Without an id of the installation, which `open` makes: the text may set up several databases.
+    version = compiled(sa.insert(tables.meta).values(VERSION_ROW), database)
+    return script([*creating_schema(schema, database), *creating(tables.all, database, if_not_exists=False), version])
+
+
+# Knows the schema of a store's tables, which their statements name.
+
+
+class TableLayout:
+    def __init__(self, given: JobTables, engine: AsyncEngine | sa.Engine | None = None) -> None:
+        self.given = given
+        """The tables by the names that the program has given."""
+        self._home = HomeSchema(given.jobs, find_dialect(given.dialect).kind, engine)
+
+    def note(self, found: Found) -> None:
+        """Remember the schema in which a connection of the store has found the tables."""
+        self._home.name = found.schema or self._home.name
+
+    def find(self, connection: sa.Connection) -> Found:
+        """Look for the tables, through a connection of the store."""
+        self._home.search_again(connection)
+        return find(connection, self.known())
+
+    def create(self, connection: sa.Connection) -> bool:
+        return create(connection, self.given, self._home.name)
+
+    def upgrade(self, connection: sa.Connection) -> bool:
+        return upgrade(connection, self.known().all)
+
+    def tables(self, connection: sa.Connection) -> JobTables:
+        """Return the tables as `known` does. The first call may search for their schema."""
+        self._home.find(connection)
+        return self.known()
+
+    def known(self) -> JobTables:
+        """The tables name their schema, as a caller may switch to a tenant's, and leave a pool's connection there."""
+        return self.given.in_schema(self._home.name)

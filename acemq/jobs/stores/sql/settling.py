@@ -1,5 +1,7 @@
 """Settles runs, recovers the jobs of lost workers, and keeps idempotency claims."""
 
+import secrets
+import time
 from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta
@@ -9,26 +11,19 @@ from typing import Literal
 import sqlalchemy as sa
 from msgspec.structs import replace
 
+from acemq._drivers.sql.compiled import execute_compiled
+from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.sagas import as_stored
 from acemq.jobs.stores.sql import fetching
 from acemq.jobs.stores.sql.duplicates import put_off_ends
-from acemq.jobs.stores.sql.ending import DECIDING, Ends, count_of_attempts, lock_runs
+from acemq.jobs.stores.sql.ending import DECIDING, Ends, count_of_attempts, lock_runs, stripe_of_caller
+from acemq.jobs.stores.sql.postgresql_statements import FINISH, statement_for
 from acemq.jobs.stores.sql.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
-from acemq.jobs.stores.sql.single_finish import finish_plain_job
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waking import with_one_of
 from acemq.jobs.stores.transitions import REASONS_BEFORE_START, RunFacts, after_lost_lease, after_run
-from acemq.jobs.values import (
-    Bury,
-    DeadReason,
-    FencedId,
-    JobClaim,
-    JobOutcome,
-    Recovered,
-    Snooze,
-    Succeed,
-)
+from acemq.jobs.values import Bury, DeadReason, FencedId, JobClaim, JobOutcome, Recovered, Snooze, Succeed
 from acemq.jobs.values.schedules import NODE_TIMEOUT
 
 
@@ -201,3 +196,26 @@ def _runs(tx: JobTransaction, job: FencedId) -> bool:
     j = tx.tables.jobs
     is_run = (j.c.id == job.id) & (j.c.fence == job.fence) & (j.c.state == RUNNING)
     return tx.first(sa.select(j.c.id).where(is_run)) is not None
+
+
+# Ends one plain job on PostgreSQL in one statement of the caller's transaction, as under `once`.
+
+
+def finish_plain_job(tx: JobTransaction, done: Succeed) -> bool:
+    """`False`: nothing was written, and the general statements have to decide."""
+    if tx.dialect != "postgresql" or done.completed or done.duplicate_of or done.note or done.progress:
+        return False
+    values = {
+        "job": done.job.id,
+        "run": done.job.fence,
+        "given_now": tx.given_now,
+        "stripe": stripe_of_caller(tx.connection, tx.given_now or time.time_ns() // 1_000),
+        "nonce": secrets.randbits(63),
+        "result": done.result and done.result.value.payload,
+        "result_type": done.result and done.result.value.content_type,
+        "keep": done.result and to_microseconds(done.result.keep),
+    }
+    ended = execute_compiled(tx.connection, statement_for(tx.tables, FINISH), values).first()
+    if ended is not None and ended.lock_key is not None:
+        tx.wakes.add(ANY_QUEUE)
+    return ended is not None

@@ -16,9 +16,8 @@ from acemq.jobs.stores.sql import reading
 from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import to_encoded
 from acemq.jobs.stores.sql.rows import Values, to_time
-from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import MYSQL
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.transaction import JobTransaction, latest_rows
 from acemq.jobs.values import EncodedResult, JobState, Signal
 
 

@@ -43,8 +43,8 @@ from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
 from acemq.jobs.stores.signals import TIMED_OUT
 from acemq.jobs.stores.sql import (
-    breakers,
     cancels,
+    controls,
     fetching,
     followups,
     frozen,
@@ -56,13 +56,9 @@ from acemq.jobs.stores.sql import (
     settling,
     signals,
     start_permits,
-    subqueues,
 )
-from acemq.jobs.stores.sql.cancelled import SqlCancelledJobs
-from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.duplicates import OpenDuplicates
-from acemq.jobs.stores.sql.joined_store import Join, JoinedStore
-from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
+from acemq.jobs.stores.sql.operator_calls import Join, JoinedStore, SqlOperatorCalls
 from acemq.jobs.stores.sql.postgresql_insert import insert_for_caller
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
@@ -75,10 +71,11 @@ from acemq.jobs.stores.sql.results import (
     result_of_each,
     steps_of_each,
 )
+from acemq.jobs.stores.sql.retaining import SqlCancelledJobs
 from acemq.jobs.stores.sql.rows import to_microseconds, to_time
-from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.schema import job_tables_sql
 from acemq.jobs.stores.sql.step_runner import Runner
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.transaction import JobTransaction, latest_rows
 from acemq.jobs.stores.sql.waits import count_dependencies_of_each
 from acemq.jobs.values import (
     MAX_RESULT_BYTES,
@@ -488,7 +485,7 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
         return await self._runner.run(partial(settling.claim, names=(task, *aliases), key=key, job=job))
 
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
-        return await self._runner.run(partial(breakers.report, reports=reports))
+        return await self._runner.run(partial(controls.report, reports=reports))
 
     # Retention
 
@@ -498,9 +495,9 @@ class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         purged = await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))
         if (now := await self._runner.look(lambda tx: tx.now)) >= self._next_repair:
-            self._next_repair = now + subqueues.REPAIR_INTERVAL
-            used = await self._runner.read(subqueues.in_use)  # apart, so that SQLite's writers need not wait
-            await self._runner.run(partial(subqueues.repair, used=used))
+            self._next_repair = now + retaining.REPAIR_INTERVAL
+            used = await self._runner.read(retaining.in_use)  # apart, so that SQLite's writers need not wait
+            await self._runner.run(partial(retaining.repair, used=used))
             if missed := await self._runner.read(followups.find_missed):
                 await self._runner.run(lambda tx: tx.followups.update(deepcopy(missed)))  # a try uses its sets up
         if retention.cancelled is None:

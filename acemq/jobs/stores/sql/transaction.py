@@ -2,7 +2,8 @@
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import lru_cache
 from itertools import islice
 from typing import Any, Literal, cast
@@ -11,9 +12,9 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import mysql, postgresql, sqlite
 
 from acemq._drivers.sql.dialects import find_dialect
+from acemq._drivers.sql.statements import decode_text
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
-from acemq.jobs.stores.sql.mysql_batches import change_rows
 from acemq.jobs.stores.sql.rows import Row, Values, to_text
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
@@ -264,3 +265,77 @@ def chunks[T](items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[li
     left = iter(items)
     while chunk := list(islice(left, most)):
         yield chunk
+
+
+# Changes many rows by their key in one statement, on MySQL and MariaDB.
+#
+# Their drivers send an UPDATE or a DELETE once for each row. With a list of keys instead, the server may read the whole
+# table, and wait for locked rows that are not in the list. A join in a fixed order touches only the rows that it names.
+
+
+_MAX_CHARACTERS = 500_000
+"""Most characters of the values in one statement. The server may limit it to 4 MiB."""
+
+
+def change_rows(
+    connection: sa.Connection,
+    table: sa.Table,
+    rows: Sequence[Row],
+    changed: Collection[str],
+    where: Sequence[sa.ColumnElement[bool]],
+) -> None:
+    """Set the columns `changed`; the other values of a row find it. Without such columns, delete the rows."""
+    names = list(rows[0])
+    preparer = connection.dialect.identifier_preparer
+    target = preparer.format_table(table)
+    pairs = {name: f"{target}.{preparer.quote(name)} = given.{preparer.quote(name)}" for name in names}
+    conditions = [pair for name, pair in pairs.items() if name not in changed]
+    conditions += [f"({each.compile(connection, compile_kwargs={'literal_binds': True})})" for each in where]
+    first = "SELECT " + ", ".join(f"%s AS {preparer.quote(name)}" for name in names)
+    further = " UNION ALL SELECT " + ", ".join(["%s"] * len(names))
+    for part in _parts(rows):
+        given = first + further * (len(part) - 1)
+        joined = f"({given}) AS given STRAIGHT_JOIN {target} FORCE INDEX (PRIMARY) ON {' AND '.join(conditions)}"
+        changes = ", ".join(pairs[name] for name in changed)
+        statement = f"UPDATE {joined} SET {changes}" if changed else f"DELETE {target} FROM {joined}"
+        connection.exec_driver_sql(statement, tuple(row[name] for row in part for name in names))
+
+
+def _parts(rows: Sequence[Row]) -> Iterator[Sequence[Row]]:
+    begin = size = 0
+    for end, row in enumerate(rows, 1):
+        size += sum(len(value) for value in row.values() if isinstance(value, str))
+        if size > _MAX_CHARACTERS or end == len(rows):
+            yield rows[begin:end]
+            begin = end
+            size = 0
+
+
+# Lets a caller's transaction on MariaDB write a job that another one has changed since its snapshot.
+
+
+_SWITCH = "innodb_snapshot_isolation"
+"""This setting is on by default from MariaDB 11.6.2. The server then rolls back a transaction that locks such a row."""
+
+
+@contextmanager
+def latest_rows(connection: sa.Connection) -> Generator[None]:
+    """Within the block, statements that lock see the latest rows, as on MySQL. The caller's own keep the check."""
+    if not _checks_snapshots(connection):
+        yield
+        return
+    connection.exec_driver_sql(f"SET @acemq_snapshots = @@{_SWITCH}, {_SWITCH} = OFF")
+    try:
+        yield
+    finally:
+        if not connection.invalidated:
+            connection.exec_driver_sql(f"SET {_SWITCH} = @acemq_snapshots")
+
+
+def _checks_snapshots(connection: sa.Connection) -> bool:
+    if not getattr(connection.dialect, "is_mariadb", False):
+        return False
+    if (key := f"acemq {_SWITCH}") not in connection.info:
+        found = connection.exec_driver_sql(f"SHOW VARIABLES LIKE '{_SWITCH}'").all()
+        connection.info[key] = any(decode_text(value) == "ON" for _, value in found)
+    return bool(connection.info[key])

@@ -122,7 +122,7 @@ async def test_job_that_commits_late_is_fetched_while_the_backlog_lasts(store, u
 @pytest.mark.full
 @on_postgresql
 async def test_burst_into_empty_tables_beside_an_old_snapshot_is_not_read_again_and_again(store, url, monkeypatch):
-    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.BOOKMARK_SECONDS", 600)
+    monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_fetch.BOOKMARK_SECONDS", 600)
     async with transaction(url, isolation_level="AUTOCOMMIT") as connection:
         await connection.exec_driver_sql("VACUUM ANALYZE")
     for number in range(10):
@@ -146,7 +146,7 @@ async def test_burst_into_empty_tables_beside_an_old_snapshot_is_not_read_again_
 async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_find_a_late_one(
     store, url, monkeypatch
 ):
-    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", 0)
+    monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_fetch.SLOW_LOOK_SECONDS", 0)
     request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=5, lease=LEASE)
     await store.insert([job(1, delay=LEASE)])
 
@@ -164,7 +164,7 @@ async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_
 
 @on_postgresql
 async def test_fetch_that_loses_an_urgent_job_to_another_worker_does_not_skip_the_backlog(store, url, monkeypatch):
-    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", -1)
+    monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_fetch.SLOW_LOOK_SECONDS", -1)
     await store.insert([job("backlog")])
     execute(url, "UPDATE acemq_jobs SET due_at = 1")
     await store.insert([job("urgent", "b", priority=5)])
@@ -181,8 +181,8 @@ async def test_fetch_that_loses_an_urgent_job_to_another_worker_does_not_skip_th
 @on_postgresql
 @pytest.mark.parametrize("horizon_age", [3_600, 0])
 async def test_late_commit_does_not_wait_for_the_end_of_a_long_floor(store, url, monkeypatch, horizon_age):
-    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", -1)
-    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks._MAX_HORIZON_AGE_SECONDS", horizon_age)
+    monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_fetch.SLOW_LOOK_SECONDS", -1)
+    monkeypatch.setattr("acemq.jobs.stores.sql.postgresql_fetch._MAX_HORIZON_AGE_SECONDS", horizon_age)
     for name in ("SHORTEST_PAUSE_SECONDS", "LONGEST_PAUSE_SECONDS"):
         monkeypatch.setattr(f"acemq._drivers.sql.looks.{name}", 3_600)
     request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=5, lease=LEASE)

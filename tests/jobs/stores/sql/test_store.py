@@ -17,7 +17,7 @@ from sqlalchemy.dialects import mysql
 from acemq import DbJobStore
 from acemq.errors import ConfigurationError, SchemaMissingError, StoreUnavailableError
 from acemq.jobs.schedules.declaring import change_of
-from acemq.jobs.stores.sql.ddl import job_tables_sql
+from acemq.jobs.stores.sql.schema import job_tables_sql
 from acemq.jobs.values import Dedupe, JobState, Until
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE
 from acemq.testing.conformance.jobs.schedule_steps import SCHEDULE
