@@ -6,7 +6,7 @@ from acemq import App, ConfigurationError
 from acemq.core.transport_registry import transport_for
 from acemq.jobs import Jobs
 from acemq.stores.sql import DbOutboxStore
-from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import EngineSource
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ lazy from acemq.ops.setup.databases import check_database_url
 lazy from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
 lazy from acemq.stores.outbox_names import full_outbox_name, outbox_names
 lazy from acemq.stores.sql.outbox import DbOutboxStore
-lazy from acemq.stores.sql.source import EngineSource
+lazy from acemq.stores.sql.store_engine import EngineSource
 lazy from acemq.stores.sql.table_store import TableStore
 
 _LOGIN_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")

@@ -18,7 +18,7 @@ from acemq.core.security.url_settings import TLS_KEYS
 from acemq.core.transport_registry import transport_for
 from acemq.jobs.stores.registry import backend_of
 from acemq.stores.sql import DbOutboxStore
-from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import EngineSource
 from acemq.transports import aws, memory, rabbitmq, redis, sql  # noqa: F401 (the runner instruments at import)
 from acemq.transports.kafka import options as kafka_options
 from acemq.transports.rabbitmq import address as amqp_address

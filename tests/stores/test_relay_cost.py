@@ -13,7 +13,7 @@ from sqlalchemy import event
 from acemq import DbOutboxStore
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq.patterns.outbox import relay as relays
-from acemq.stores.sql import kept_connection
+from acemq.stores.sql import store_engine
 from tests.stores.places import Place, engine_for
 from tests.stores.relaying import POSTGRES, drained, fetched, fill, log, record
 from tests.support.proxy import Proxy
@@ -81,7 +81,7 @@ async def test_the_short_statement_takes_the_same_records_as_the_long_one(place)
 
 @POSTGRES
 async def test_an_own_pool_keeps_its_connection_and_replaces_one_that_has_ended(place, monkeypatch):
-    monkeypatch.setattr(kept_connection, "KEEP_SECONDS", 3_600)
+    monkeypatch.setattr(store_engine, "KEEP_SECONDS", 3_600)
     await place.outbox()
     url = place.engine.url
     async with (
@@ -94,7 +94,7 @@ async def test_an_own_pool_keeps_its_connection_and_replaces_one_that_has_ended(
         await asyncio.gather(store.pending_count(), store.create(), store.status())
         await store.pending_count()
         proxy.cut()
-        await until(lambda: kept_connection._has_ended(store._engine._kept._idle.connection))
+        await until(lambda: store_engine._has_ended(store._engine._kept._idle.connection))
         assert await store.pending_count() == 0
 
 

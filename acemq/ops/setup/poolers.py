@@ -15,7 +15,7 @@ from acemq._drivers.sql.database import drop_idle, run_transaction
 from acemq._drivers.sql.isolation import is_behind_pooler
 from acemq.ops.setup.doctor import DoctorCheck
 from acemq.ops.setup.tables import TableOwner
-from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import EngineSource
 
 type _Database = AsyncEngine | Engine | str | TableOwner
 

@@ -22,8 +22,7 @@ from acemq.core.claims.requests import Lookup
 from acemq.core.envelope import to_millis
 from acemq.core.transport import AmqpProperties, Delivery
 from acemq.stores.held import HELD_TABLE, HeldRow, StoredKey
-from acemq.stores.sql.source import EngineSource
-from acemq.stores.sql.store_engine import quoted_name
+from acemq.stores.sql.store_engine import EngineSource, quoted_name
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import held_table
 

@@ -8,8 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.topology import check_name
 from acemq.stores import check_offset
-from acemq.stores.sql.source import EngineSource
-from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
+from acemq.stores.sql.store_engine import NOW_MILLISECONDS, EngineSource, quoted_name
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import offsets_table
 

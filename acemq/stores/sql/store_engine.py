@@ -1,36 +1,45 @@
 """Runs the statements of a store: in short transactions of its own, or in a transaction of the caller, which it never
-ends."""
+ends.
+"""
 
 import re
+import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
+import sqlalchemy as sa
 from sqlalchemy import Connection, Engine, MetaData, Table
 from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 from sqlalchemy.pool import QueuePool, SingletonThreadPool, StaticPool
 
+from acemq._drivers.sql.address import making_engine, parse
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind, is_borrowed
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, drop_idle, retry_transaction, run_transaction
 from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
 from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
+from acemq._drivers.sql.driver_connection import is_ended_by_server
+from acemq._drivers.sql.engines import Login, check_login, connecting, for_pooler
 from acemq._drivers.sql.errors import error_code, is_rolled_back
 from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
-from acemq._drivers.sql.isolation import begin_at
+from acemq._drivers.sql.isolation import begin_at, can_autocommit
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added
 from acemq._drivers.sql.watch.engines import watch_of
+from acemq._util.aio import shielded
+from acemq._util.deferred import Deferred
+from acemq._util.urls import parse_bool
+from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.stores.sql.kept_connection import KeptConnection
 
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
@@ -297,3 +306,140 @@ def _check_is_ours(table: Table, parts: set[str]) -> None:
             f"table {table.fullname!r} belongs to another program: it has no {', '.join(missing)}",
             advice="Give the store a table= of its own",
         )
+
+
+# Keeps a connection to PostgreSQL between the calls of a store. Taking one from a pool costs as much as a fetch.
+
+
+KEEP_SECONDS = 5.0
+"""After this time, the next call goes through the pool again, so that `pool_pre_ping` and `pool_recycle` apply."""
+
+
+class _Taken(NamedTuple):
+    connection: AsyncConnection
+    until: float
+
+
+class KeptConnection:
+    """It serves only a pool of acemq's own. Concurrent calls take further connections, and the last one keeps its."""
+
+    def __init__(self, engine: AsyncEngine) -> None:
+        self._engine = engine
+        self._idle: _Taken | None = None
+        self._calls = 0
+        self._is_closed = False
+
+    async def run[R](self, work: Work[R]) -> R:
+        """Run the work once, in autocommit if that is possible."""
+        self._calls += 1
+        taken = None
+        try:
+            taken = await self._take()
+            result = await taken.connection.run_sync(_run, work)
+            if self._calls == 1 and not self._is_closed:
+                self._idle = taken
+                taken = None
+            return result
+        finally:
+            self._calls -= 1
+            if taken is not None:
+                await shielded(taken.connection.close(), expected=Exception)
+
+    async def give_back(self) -> None:
+        """Return the idle connection to the pool, for a caller that needs room there."""
+        if (idle := self._idle) is not None:
+            self._idle = None
+            if _has_ended(idle.connection):
+                await idle.connection.invalidate()
+            await idle.connection.close()
+
+    async def close(self) -> None:
+        self._is_closed = True
+        await self.give_back()
+
+    async def _take(self) -> _Taken:
+        idle = self._idle
+        if idle is not None and time.monotonic() < idle.until and not _has_ended(idle.connection):
+            self._idle = None
+            return idle
+        await self.give_back()
+        with connecting():
+            return _Taken(await self._engine.connect(), time.monotonic() + KEEP_SECONDS)
+
+
+def _run[R](connection: Connection, work: Work[R]) -> R:
+    """In autocommit, the transaction of SQLAlchemy stays open between calls. The server knows nothing of it."""
+    if not connection.in_transaction():
+        if not can_autocommit(connection):
+            with begin_at("READ COMMITTED", connection):
+                return work(connection)
+        connection.execution_options(isolation_level="AUTOCOMMIT")
+    return work(connection)
+
+
+def _has_ended(connection: AsyncConnection) -> bool:
+    plain = connection.sync_connection
+    return plain is None or plain.invalidated or is_ended_by_server(plain.connection.driver_connection)
+
+
+# The engine of a store: that of the application, or its own for a URL.
+
+
+_DEFAULTS = {"prefix": "acemq_", "schema": None, "create_schema": None, "listen": True, "durability": "power"}
+"""Options of a URL that stores read. Its other options for acemq concern only messages."""
+
+
+class EngineSource:
+    """An engine, and the options of a store. Connects nowhere."""
+
+    def __init__(
+        self,
+        given: AsyncEngine | sa.Engine | Deferred[AsyncEngine | sa.Engine] | str,
+        tls: Tls | None,
+        credentials: CredentialsSource | None,
+        *,
+        lenient: bool = False,
+        **arguments: object,
+    ) -> None:
+        """`arguments`: those of the store. One that differs from its default replaces the option of the URL.
+
+        An `App` gives a `Deferred` if its `database=` is a function. `lenient`: see `parse`.
+        """
+        if not isinstance(given, AsyncEngine | sa.Engine | Deferred | str):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise ConfigurationError(
+                f"engine={type(given).__name__} must be a SQLAlchemy engine or the URL of a database"
+            )
+        self.is_own = isinstance(given, str)
+        self.is_deferred = isinstance(given, Deferred)
+        self._engine: AsyncEngine | sa.Engine | Deferred[AsyncEngine | sa.Engine]
+        changed = {key: value for key, value in arguments.items() if value != _DEFAULTS[key]}
+        self.options: dict[str, Any] = _DEFAULTS | changed
+        if not isinstance(given, str):
+            check_login(None, tls, credentials)
+            self._engine = given
+            return
+        address, query = parse(given, lenient=lenient)
+        tls = check_login(address, tls, credentials)
+        for key in query.keys() & (_DEFAULTS.keys() - changed):
+            self.options[key] = parse_bool(key, query[key]) if key in ("create_schema", "listen") else query[key]
+        if address.path or address.url.get_driver_name() not in ("asyncpg", "psycopg", "asyncmy"):
+            url = address.url.set(database=address.path or None)
+            with making_engine(url):
+                self._engine = create_async_engine(url) if url.get_dialect().is_async else sa.create_engine(url)
+        else:
+            listen = bool(self.options["listen"])
+            login = Login(address if listen else for_pooler(address, tls), tls, credentials)
+            self._engine = login.engine(keeps_session=listen)
+
+    @property
+    def engine(self) -> AsyncEngine | sa.Engine:
+        return self._engine.get() if isinstance(self._engine, Deferred) else self._engine
+
+    def table_name(self, given: str, ending: str) -> str:
+        """Return the name of a store's table. The prefix of the URL changes only its default."""
+        return f"{self.options['prefix']}{ending}" if given == f"acemq_{ending}" else given
+
+    async def close(self) -> None:
+        """Close the connections of an own engine. Its next use opens new ones."""
+        if self.is_own:
+            await drop_idle(self.engine)

@@ -8,8 +8,7 @@ from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.deferred import DeferrableStore
 from acemq._util.guesses import advising
-from acemq.stores.sql.source import EngineSource
-from acemq.stores.sql.store_engine import StoreEngine, check_identifier, store_metadata
+from acemq.stores.sql.store_engine import EngineSource, StoreEngine, check_identifier, store_metadata
 
 _IS_READ_ONLY = {
     "postgresql": "SELECT current_setting('transaction_read_only') = 'on'",

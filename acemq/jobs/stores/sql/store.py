@@ -108,7 +108,7 @@ from acemq.jobs.values import (
     TaskResult,
     Watched,
 )
-from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import EngineSource
 
 
 class DbJobStore(SqlOperatorCalls[Runner], DeferrableStore):

@@ -36,7 +36,7 @@ from acemq.stores.sql.claims.refusals import StoredRefusal
 from acemq.stores.sql.claims.rows import StoredClaim, read_claims
 from acemq.stores.sql.claims.statements import CLAIMED, CONFIRMED, IdempotencyStatements
 from acemq.stores.sql.claims.tenants import TenantClaims
-from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import EngineSource
 from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
 

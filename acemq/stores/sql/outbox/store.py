@@ -55,8 +55,8 @@ from acemq.stores.sql.outbox.statements import (
     OutboxStatements,
 )
 from acemq.stores.sql.outbox.writer import Execute, Query, RowWriter, missing_slots_error
-from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
+    EngineSource,
     StoreEngine,
     check_identifier,
     store_metadata,
