@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, DbIdempotencyStore, UnitOfWork
 from acemq.ops.setup import claim_sizes
-from acemq.stores.sql.claims import growth
+from acemq.stores.sql.claims import rows as growth
 from tests.stores.places import DATABASES, url_for
 from tests.support.tiers import full_after
 from tests.support.urls import memory_url

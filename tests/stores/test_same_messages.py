@@ -28,7 +28,7 @@ from acemq.core.transport import Outgoing
 from acemq.engine.connection import runtime_of
 from acemq.ops.corrections import correct_dead_letter
 from acemq.ops.messages import dead_letters
-from acemq.stores.sql.claims.refusals import StoredRefusal
+from acemq.stores.sql.claims.claiming import StoredRefusal
 from tests.jobs.databases import execute
 from tests.stores.shop import note, on_all, running
 from tests.stores.shop import shop as shop

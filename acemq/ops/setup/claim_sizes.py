@@ -17,7 +17,7 @@ from acemq.ops.base.wording import counted
 from acemq.ops.setup.doctor import DoctorCheck
 from acemq.ops.setup.tables import Part, parts_among, parts_at
 from acemq.stores.sql import DbIdempotencyStore
-from acemq.stores.sql.claims.growth import estimate_growth
+from acemq.stores.sql.claims.rows import estimate_growth
 
 LARGE_TABLE_BYTES = 10**10
 

@@ -17,7 +17,7 @@ from acemq.stores.sql.store_engine import NOW_MILLISECONDS, StoreEngine, quoted_
 CLAIMED = "CLAIMED"
 CONFIRMED = "CONFIRMED"
 REFUSED = "REFUSED"
-"""The `expires_at` of such a row is negative. See `acemq.stores.sql.claims.refusals`."""
+"""The `expires_at` of such a row is negative. See `acemq.stores.sql.claims.claiming`."""
 _NEVER_EXPIRES = 2**53
 
 

@@ -29,10 +29,9 @@ from acemq.core.claims.keys import check_claim_key, forms_of
 from acemq.core.claims.requests import ClaimRequest, LateRepeat, OnceClaim, TooOld
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
-from acemq.stores.sql.claims.claiming import try_claim, try_lock
+from acemq.stores.sql.claims.claiming import StoredRefusal, try_claim, try_lock
 from acemq.stores.sql.claims.horizons import delete_old_claims, is_behind_horizon
 from acemq.stores.sql.claims.legacy import LegacyClaims
-from acemq.stores.sql.claims.refusals import StoredRefusal
 from acemq.stores.sql.claims.rows import StoredClaim, read_claims
 from acemq.stores.sql.claims.statements import CLAIMED, CONFIRMED, IdempotencyStatements
 from acemq.stores.sql.claims.tenants import TenantClaims
