@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from acemq.core import headers as h
 from acemq.errors import ConfigurationError
-from acemq.stores.sql.outbox import headers as outbox_headers
+from acemq.stores.sql.outbox import rows as outbox_headers
 
 WHOLE = datetime(2027, 1, 2, 3, 4, 5, tzinfo=UTC)
 

@@ -23,7 +23,7 @@ from sqlalchemy import Connection, Row
 
 from acemq._drivers.sql.looks import Durations, OpenWriters, pause_after
 from acemq.stores.outbox import OutboxStatus
-from acemq.stores.sql.outbox.figures import figure_parameters, read_status
+from acemq.stores.sql.outbox.due import figure_parameters, read_status
 from acemq.stores.sql.outbox.look_statements import LookStatements
 from acemq.stores.sql.outbox.statements import OutboxStatements
 

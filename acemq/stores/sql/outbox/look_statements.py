@@ -5,8 +5,7 @@ from collections.abc import Callable
 from sqlalchemy import TextClause
 
 from acemq._drivers.sql.looks import STATEMENT_SECONDS, find_writers
-from acemq.stores.sql.outbox.due import DELAYED, IS_PENDING_WITHOUT_INDEX, hidden
-from acemq.stores.sql.outbox.figures import figures_of
+from acemq.stores.sql.outbox.due import DELAYED, IS_PENDING_WITHOUT_INDEX, figures_of, hidden
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS
 
 MAX_HELD_KEYS = 100

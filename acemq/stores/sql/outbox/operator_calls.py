@@ -19,10 +19,9 @@ from acemq.stores import (
     OutboxStatus,
 )
 from acemq.stores.outbox import DISCARDED, PlacedRecord
-from acemq.stores.sql.outbox.figures import figure_parameters, read_status
-from acemq.stores.sql.outbox.headers import encode_headers
+from acemq.stores.sql.outbox.due import figure_parameters, read_status
 from acemq.stores.sql.outbox.leases import RowLeases
-from acemq.stores.sql.outbox.rows import read_record
+from acemq.stores.sql.outbox.rows import encode_headers, read_record
 from acemq.stores.sql.outbox.statements import (
     OutboxStatements,
     text_parameter,

@@ -4,7 +4,7 @@ Several relays fetch from one table, and the records of one key must be publishe
 rules achieve that:
 
 - An insert locks its key until the commit, and gets its number `seq` only then. So the numbers of a key grow in the
-  order of the commits to each destination. These statements are in `inserts.py`.
+  order of the commits to each destination. These statements are in `writer.py`.
 - A fetch takes only the first pending record of each key. A record is pending while `published_at` is null.
 - A fetch leases its records under a new, higher fencing token, `lease_token`. The relay's later writes name that token,
   so they change nothing once another relay has fetched the record.
@@ -51,8 +51,7 @@ from acemq._drivers.sql.plans import TableSize
 from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.outbox import DISCARDED, LINKING_HEADERS, UNCONFIRMED
 from acemq.stores.sql.outbox.due import DELAYED as DELAYED
-from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, DueRecords, hidden
-from acemq.stores.sql.outbox.figures import figures_of
+from acemq.stores.sql.outbox.due import IS_PENDING_WITHOUT_INDEX, DueRecords, figures_of, hidden
 from acemq.stores.sql.outbox.look_statements import LookStatements
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import GROUP_SLOTS, SLOTS

@@ -42,7 +42,6 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import UNCONFIRMED, check_max_attempts
-from acemq.stores.sql.outbox.inserts import Notifying, OutboxInserts
 from acemq.stores.sql.outbox.leases import Leased, Mark, RowLeases
 from acemq.stores.sql.outbox.operator_calls import OutboxOperatorCalls
 from acemq.stores.sql.outbox.own_relays import OwnRelay, OwnRelays
@@ -54,7 +53,7 @@ from acemq.stores.sql.outbox.statements import (
     TOKEN_TAGS,
     OutboxStatements,
 )
-from acemq.stores.sql.outbox.writer import Execute, Query, RowWriter, missing_slots_error
+from acemq.stores.sql.outbox.writer import Execute, Notifying, OutboxInserts, Query, RowWriter, missing_slots_error
 from acemq.stores.sql.store_engine import (
     EngineSource,
     StoreEngine,
