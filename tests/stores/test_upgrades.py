@@ -16,7 +16,7 @@ from alembic.operations import Operations
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, DbIdempotencyStore, StoreUnavailableError, TopologyError, UnitOfWork
-from acemq._drivers.sql import upgrade_waits, upgrades
+from acemq._drivers.sql import upgrades
 from acemq.stores.sql.tables import claims_table
 from tests.support.pooler import pooler_of
 from tests.support.tiers import full_after
@@ -177,9 +177,9 @@ async def test_beside_a_backup_each_wait_is_short_and_its_session_is_named(place
 
 @pytest.mark.parametrize(("statement_timeout", "long_wait"), [(0, 30), (10, 9)])
 def test_long_waits_are_few_and_fit_the_time_limit(monkeypatch, statement_timeout, long_wait):
-    monkeypatch.setattr(upgrade_waits, "time", SimpleNamespace(monotonic=count(step=20).__next__))
+    monkeypatch.setattr(upgrades, "time", SimpleNamespace(monotonic=count(step=20).__next__))
     table = claims_table("claims", sa.MetaData())
-    waits = upgrade_waits.UpgradeWaits(sa.create_mock_engine("postgresql://", print), table, nullcontext)
+    waits = upgrades.UpgradeWaits(sa.create_mock_engine("postgresql://", print), table, nullcontext)
     waits.open_transactions = lambda: {uuid4().hex: "a handler"}
     waits.statement_timeout = lambda: statement_timeout
     seen = []

@@ -20,7 +20,7 @@ from acemq.errors import AcemqError
 
 from .dialects import DIALECTS, ErrorKind
 from .engines import connecting, connection_of
-from .file_forks import between_forks, refuse_inherited
+from .sqlite_file import between_forks, refuse_inherited
 
 type Work[R] = Callable[[sa.Connection], R]
 

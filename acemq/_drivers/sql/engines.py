@@ -1,13 +1,15 @@
 """Makes the engines with which acemq connects to a database, and logs their connections in."""
 
+import copy
 import logging
 import ssl
 import sys
 from collections.abc import AsyncGenerator, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, overload
 
+import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
@@ -225,3 +227,27 @@ def connecting() -> Generator[None]:
         else:
             reason = str(error)
         raise ConnectionError(f"no connection could be opened: {reason}") from None
+
+
+# A pool of acemq's own, with the settings of a program's engine.
+
+
+@overload
+def with_own_pool(engine: AsyncEngine) -> AsyncEngine: ...
+@overload
+def with_own_pool(engine: sa.Engine) -> sa.Engine: ...
+def with_own_pool(engine: AsyncEngine | sa.Engine) -> AsyncEngine | sa.Engine:
+    """Return an engine with the same options and event listeners, and an empty pool. The caller disposes of it."""
+    if isinstance(engine, AsyncEngine):
+        return AsyncEngine(_copy(engine.sync_engine))
+    return _copy(engine)
+
+
+def _copy(engine: sa.Engine) -> sa.Engine:
+    own: Any = copy.copy(engine)
+    if "_proxied" in vars(own):  # the result of `execution_options()` has its pool in another engine
+        own._proxied = _copy(own._proxied)
+    else:
+        own.pool = engine.pool.recreate()
+    copied: sa.Engine = own
+    return copied

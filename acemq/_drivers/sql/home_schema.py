@@ -22,7 +22,7 @@ from acemq.errors import WrongDatabaseError
 from .borrowed_connection import is_borrowed
 from .database import drop_idle, run_transaction
 from .dialects import DatabaseKind
-from .own_pool import with_own_pool
+from .engines import with_own_pool
 
 type Query = Callable[[sa.TextClause, dict[str, Any]], Sequence[Any]]
 """Runs a statement, and returns its rows."""

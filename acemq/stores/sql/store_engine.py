@@ -21,18 +21,16 @@ from acemq._drivers.sql.address import making_engine, parse
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind, is_borrowed
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, drop_idle, retry_transaction, run_transaction
-from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating, install_lock, lock_of
 from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._drivers.sql.driver_connection import is_ended_by_server
-from acemq._drivers.sql.engines import Login, check_login, connecting, for_pooler
+from acemq._drivers.sql.engines import Login, check_login, connecting, for_pooler, with_own_pool
 from acemq._drivers.sql.errors import error_code, is_rolled_back
-from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.home_schema import HomeSchema
-from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at, can_autocommit
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
-from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
+from acemq._drivers.sql.sqlite_file import PooledFile
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import shielded

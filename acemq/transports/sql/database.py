@@ -23,13 +23,12 @@ from acemq._drivers.sql.address import Address
 from acemq._drivers.sql.database import Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import Dialect, ErrorKind
 from acemq._drivers.sql.driver_connection import is_closed, is_ended_by_server, terminate
-from acemq._drivers.sql.engines import Login, connecting
+from acemq._drivers.sql.engines import Login, connecting, with_own_pool
 from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import begin_at, isolation_level
 from acemq._drivers.sql.looks import STATEMENT_SECONDS, find_writers, table_version
-from acemq._drivers.sql.notifying import notify_if_alone
-from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.notifications import notify_if_alone
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile

@@ -13,8 +13,7 @@ from typing import Protocol
 import msgspec
 
 from acemq._drivers.sql.errors import error_text
-from acemq._drivers.sql.notifications import PostgresListener
-from acemq._drivers.sql.notifying import NotifyLater
+from acemq._drivers.sql.notifications import NotifyLater, PostgresListener
 from acemq._drivers.sql.sqlite_file import SqliteFile
 from acemq._drivers.sql.statements import TableNames
 from acemq._util.aio import end_task

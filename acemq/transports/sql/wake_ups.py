@@ -6,7 +6,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq._drivers.sql.notifying import notify_later_on
+from acemq._drivers.sql.notifications import notify_later_on
 from acemq.transports.base.events import TimedEvent
 
 from .notifications import NOTIFIED_POLL_SECONDS, TOPOLOGY_CHANGED, Debounce, Notification, channel_of, make_notifier

@@ -17,14 +17,13 @@ from acemq._drivers.django_read_only import writable
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
 from acemq._drivers.sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._drivers.sql.dialects import POSTGRESQL, SQLITE, find_dialect
+from acemq._drivers.sql.engines import with_own_pool
 from acemq._drivers.sql.errors import is_refused_login, is_server_full
-from acemq._drivers.sql.file_forks import PooledFile
 from acemq._drivers.sql.idle_limit import begin_with_idle_limit, drop_kept_limit
 from acemq._drivers.sql.isolation import begin_at, isolation_level
-from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.server import read_server_info
-from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
+from acemq._drivers.sql.sqlite_file import Durability, FileThread, PooledFile, SqliteFile
 from acemq._drivers.sql.statements import decode_text
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import TaskSet

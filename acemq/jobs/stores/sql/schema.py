@@ -6,10 +6,18 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, compiled, create_schema, creating, creating_schema, script
+from acemq._drivers.sql.ddl import (
+    OTHER_SCHEMA_ADVICE,
+    compiled,
+    create_schema,
+    creating,
+    creating_schema,
+    install_lock,
+    lock_of,
+    script,
+)
 from acemq._drivers.sql.dialects import DIALECTS, find_dialect
 from acemq._drivers.sql.home_schema import HomeSchema
-from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added, upgrade
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables, shared_tables

@@ -19,6 +19,7 @@ from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 from acemq._drivers.sql.commit_calls import follow_commit
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.engines import with_own_pool
 from acemq._drivers.sql.joining import (
     AsyncTransaction,
     SyncTransaction,
@@ -27,7 +28,6 @@ from acemq._drivers.sql.joining import (
     writing_engine,
 )
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
-from acemq._drivers.sql.own_pool import with_own_pool
 from acemq._drivers.sql.sqlite_file import Durability
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.aio.no_loop import run_at_once

@@ -12,9 +12,9 @@ from weakref import WeakSet
 from sqlalchemy import RootTransaction, Table, TextClause
 from sqlalchemy.engine import Dialect
 
+from acemq._drivers.sql.ddl import stable_hash
 from acemq._drivers.sql.dialects import DatabaseKind
-from acemq._drivers.sql.install_lock import stable_hash
-from acemq._drivers.sql.notifying import UNSENT, notifying
+from acemq._drivers.sql.notifications import UNSENT, notifying
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE
 from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core.envelope import to_millis
