@@ -1,8 +1,10 @@
 """The watch of a SQLAlchemy engine. It also covers the copies of that engine which have their own pools."""
 
+import asyncio
 import inspect
 import threading
 from collections.abc import Callable, Generator
+from concurrent.futures import Future
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from functools import partial
@@ -13,15 +15,15 @@ import sqlalchemy as sa
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import ConnectionPoolEntry, PoolProxiedConnection
-from sqlalchemy.util import await_only
+from sqlalchemy.util import await_only, greenlet_spawn
 
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.borrowed_connection import is_borrowed
 from acemq._drivers.sql.engines import Login
 from acemq._drivers.sql.hooks import CALL, IS_WRAPPED, wrap_dialect
+from acemq._util.aio import run_in_own_thread
 
-from .connections import WatchedConnection
-from .logins import log_in_from_thread, log_in_on_loop
+from .connections import PendingLogin, WatchedConnection
 from .probe import LoginNeedsLoopError, Probe
 from .switch import is_switched_on
 from .thread import Watch
@@ -249,3 +251,66 @@ def _autocommitting(connection: Any) -> Generator[None]:
     finally:
         with suppress(Exception):  # Each driver has its own error for a lost connection.
             connection.autocommit = before
+
+
+# Logins that a watch can give up. A frozen server accepts connections, and some drivers then wait without end.
+
+
+_NO_ANSWER = "the database has not answered this login"
+_GRACE_TURNS = 50
+_TURN_SECONDS = 0.02
+"""A login may have waited for a blocked event loop, so it gets another second in which that loop runs."""
+
+
+async def log_in_on_loop(connect: Callable[[], Any], pending: set[PendingLogin], now: int) -> Any:
+    loop = asyncio.get_running_loop()
+    limit = asyncio.timeout(None)
+
+    def expire_after(turns: int) -> None:
+        if login not in pending or limit.expired():
+            return
+        if turns:
+            loop.call_later(_TURN_SECONDS, expire_after, turns - 1)
+        else:
+            limit.reschedule(loop.time())
+
+    def give_up() -> None:
+        try:
+            loop.call_soon_threadsafe(expire_after, _GRACE_TURNS)
+        except RuntimeError:  # The loop is closed.
+            pending.discard(login)
+
+    pending.add(login := PendingLogin(give_up, now))
+    try:
+        async with limit:
+            return await greenlet_spawn(connect)
+    except TimeoutError:
+        if limit.expired():
+            raise TimeoutError(_NO_ANSWER) from None
+        raise
+    finally:
+        pending.discard(login)
+
+
+def log_in_from_thread(connect: Callable[[], Any], pending: set[PendingLogin], now: int) -> Any:
+    """The driver runs in another thread, which is left behind if the watch gives up."""
+    is_over = threading.Event()
+    try:
+        opening = run_in_own_thread(connect, "acemq logs in")
+    except RuntimeError:  # The program ends, and starts no more threads.
+        return connect()
+    opening.add_done_callback(lambda _: is_over.set())
+    pending.add(login := PendingLogin(is_over.set, now))
+    try:
+        is_over.wait()
+    finally:
+        pending.discard(login)
+    if opening.done():
+        return opening.result()
+    opening.add_done_callback(_close_late)
+    raise TimeoutError(_NO_ANSWER)
+
+
+def _close_late(opening: Future[Any]) -> None:
+    with suppress(Exception):  # Its caller has had an error already.
+        opening.result().close()
