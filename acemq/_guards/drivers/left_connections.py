@@ -10,8 +10,8 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, cast
 
-from acemq._guards.drivers.busy_sqlite import has_write_lock
 from acemq._guards.drivers.connection_guards import UNSHARED, WRITE_LOCKS, guard_of
+from acemq._guards.drivers.open_transactions import has_write_lock
 from acemq._guards.handlers.cleanup_wait import CleanupWait
 from acemq._guards.handlers.interrupts import CLOSED, Interrupts
 from acemq._guards.handlers.session_search import SessionSearch, connections_under

@@ -1,9 +1,9 @@
 """Tells whether a driver's connection has a transaction with a write or a lock, as far as its database can say."""
 
-from contextlib import closing
+import sys
+from contextlib import closing, suppress
 from typing import Any
 
-from acemq._guards.drivers.busy_sqlite import has_write_lock
 from acemq._guards.resources import (
     is_aiosqlite_connection,
     is_postgresql,
@@ -71,3 +71,25 @@ def _has_sqlite_transaction(connection: Any) -> bool:
         return has_write_lock(connection) if is_always_open else bool(connection.in_transaction)
     except connection.ProgrammingError:  # It is closed, or belongs to another thread.
         return False
+
+
+# Asks a connection of sqlite3 on which another thread may run a statement.
+#
+# `may_be_busy` in `resources.py` says why such a connection is never asked for `in_transaction`.
+
+
+def has_write_lock(connection: Any) -> bool:
+    """A backup waits without the GIL, and is refused while its source writes. It does not see attached databases.
+
+    It also waits for the exclusive lock of another connection, which then counts. So call this in a thread.
+    """
+
+    def stop(status: int, *_: int) -> None:
+        statuses.append(status)
+        raise InterruptedError
+
+    driver = sys.modules["sqlite3"]
+    statuses: list[int] = []
+    with suppress(InterruptedError, driver.Error), closing(driver.connect(":memory:")) as target:
+        driver.Connection.backup(connection, target, pages=1, progress=stop)  # A subclass may have its own `backup`.
+    return driver.SQLITE_BUSY in statuses
