@@ -14,7 +14,7 @@ from importlib import import_module
 from typing import Any, Protocol
 from weakref import WeakSet
 
-from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.threads import run_scope
 from acemq.errors import ConfigurationError
 
 log = logging.getLogger("acemq")

@@ -7,7 +7,7 @@ from typing import Any
 
 from acemq._util.aio import Portal
 from acemq._util.aio.no_loop import run_at_once
-from acemq._util.aio.waiting_thread import WaitingThread
+from acemq._util.aio.portal import WaitingThread
 from acemq.errors import FatalError
 
 type RunSync = Callable[[Callable[[Any], Any]], Awaitable[Any]]

@@ -14,7 +14,7 @@ from time import sleep, thread_time
 
 import pytest
 
-from acemq._util.aio import thread_pool
+from acemq._util.aio import threads
 from acemq.jobs.worker.handling import threads as job_threads
 from tests.support.virtual_time import is_virtual
 
@@ -71,7 +71,7 @@ def pytest_runtest_call(item: pytest.Item):
             patch.setattr(owner, name, call)
 
         hold(asyncio.BaseEventLoop, "call_soon_threadsafe", before=shaker.hold_thread)
-        hold(thread_pool, "call_handler", before=shaker.hold_thread)
+        hold(threads, "call_handler", before=shaker.hold_thread)
         hold(job_threads, "call_handler", before=shaker.hold_thread)
         hold(threading.Event, "wait", after=shaker.hold_thread)
         hold(Future, "result", after=shaker.hold_thread)

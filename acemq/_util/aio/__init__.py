@@ -19,8 +19,7 @@ from acemq._util.aio.portal import LoopThread, Portal
 from acemq._util.aio.side_by_side import side_by_side
 from acemq._util.aio.supervision import supervise
 from acemq._util.aio.task_set import TaskSet, mark_as_read
-from acemq._util.aio.thread_pool import ThreadPool
-from acemq._util.aio.threads import SingleThreadExecutor, in_own_thread, run_in_own_thread
+from acemq._util.aio.threads import SingleThreadExecutor, ThreadPool, in_own_thread, run_in_own_thread
 from acemq._util.aio.waits import waiting_for
 
 __all__ = [

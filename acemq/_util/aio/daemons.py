@@ -1,4 +1,4 @@
-"""Brings daemon threads to a safe place after the last `atexit` function.
+"""Brings the threads of acemq to a safe end when the program ends.
 
 Python then ends a daemon thread wherever it is. Within a greenlet, as SQLAlchemy uses them, that crashes the process.
 """
@@ -9,12 +9,37 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Coroutine, Generator, Iterable
+from concurrent.futures import thread as _  # noqa: F401  # It registers its exit first, which then runs after ours.
+from concurrent.futures import wait
 from contextlib import contextmanager, suppress
+from typing import Any
 
-from acemq._util.aio.exit_hooks import before_pools_close
 from acemq._util.aio.forks import never_finalize
 from acemq._util.aio.greenlets import block_real_thread
+
+# Lets event loops in background threads finish their work when the program ends.
+
+
+_POLL_SECONDS = 1.0
+
+
+def before_pools_close(call: Callable[[], None]) -> None:
+    """Make the call when the main thread ends, before Python closes its thread pools. `atexit` would be too late."""
+    with suppress(RuntimeError):  # An `atexit` function may import acemq after the pools were closed.
+        threading._register_atexit(call)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
+
+
+def finish_in_loops(calls: Iterable[tuple[Coroutine[Any, Any, object], asyncio.AbstractEventLoop]]) -> None:
+    """Start all calls, each in its event loop. Block until each has ended or its loop has stopped."""
+    started = [(asyncio.run_coroutine_threadsafe(call, loop), loop) for call, loop in calls]
+    for outcome, loop in started:
+        while not outcome.done() and loop.is_running():
+            wait([outcome], _POLL_SECONDS)
+
+
+# Brings daemon threads to a safe place after the last `atexit` function.
+
 
 _EXIT_WAIT_SECONDS = 2.0
 """For all threads together. A login takes a second to give up."""

@@ -14,7 +14,7 @@ from opentelemetry.trace import Span
 
 from acemq._drivers.sentry import enter_scope
 from acemq._util.aio import waiting_for
-from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.threads import run_scope
 from acemq._util.aio.waits import CURRENT_WAITS, WaitReasons
 from acemq.core.ack import Ack, Verdict
 from acemq.core.message import CURRENT, IN_BATCH, Message

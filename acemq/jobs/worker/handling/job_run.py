@@ -21,7 +21,7 @@ lazy from sqlalchemy.orm import Session
 from acemq._drivers.sentry import SentryScope, enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
 from acemq._util.aio import shield_from_anyio
-from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.threads import run_scope
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
