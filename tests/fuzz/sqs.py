@@ -10,7 +10,7 @@ from contextlib import nullcontext, suppress
 from acemq.core.transport import MessageRefused, Outgoing
 from acemq.transports.aws.envelope import ENVELOPE, read_message, write_message
 from acemq.transports.aws.limits import ILLEGAL_CHARACTER
-from acemq.transports.base.leases import DeliveryLease
+from acemq.transports.base.subscription import DeliveryLease
 from tests.fuzz.inputs import joined, texts
 
 LEASE = DeliveryLease(holder=None, until=0)

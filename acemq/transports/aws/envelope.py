@@ -18,7 +18,7 @@ from acemq.core.headers import NONE, Headers, HeaderValue, from_text, in_ascii, 
 from acemq.core.topology import check_key
 from acemq.core.transport import BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
-from acemq.transports.base.leases import DeliveryLease
+from acemq.transports.base.subscription import DeliveryLease
 
 from .filters import attributes_of
 from .header_attributes import attributes_for

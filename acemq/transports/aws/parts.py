@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-from acemq.transports.base.leases import PulledDeliveries
+from acemq.transports.base.subscription import PulledDeliveries
 
 from .directory import AwsDirectory
 from .options import AwsOptions

@@ -25,10 +25,9 @@ from acemq.core.transport import (
     Unbinding,
 )
 from acemq.errors import CapabilityError
-from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
-from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
-from acemq.transports.base.options import check_lease
+from acemq.transports.base.options import check_lease, check_mode, check_pull, check_subscription
+from acemq.transports.base.subscription import report_stale
 from acemq.transports.base.topology import with_dead_letter_queues
 
 from .attributes import check_queues

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from acemq.core.envelope import new_id
 from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.errors import AcemqError, ClosedError
-from acemq.transports.base.leases import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder
 
 from .capabilities import max_receives
 from .envelope import SYSTEM_ATTRIBUTES, read_message

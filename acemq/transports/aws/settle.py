@@ -22,7 +22,7 @@ from acemq.core.transport import (
     Verb,
 )
 from acemq.errors import ClosedError
-from acemq.transports.base.leases import DeliveryLease, renew_held, report_stale
+from acemq.transports.base.subscription import DeliveryLease, renew_held, report_stale
 
 from .batching import BatchCall, BatchEntry, Batchers
 from .directory import AwsTarget

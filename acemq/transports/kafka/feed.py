@@ -17,8 +17,7 @@ from typing import Protocol
 from confluent_kafka import Message
 
 from acemq.core.transport import Delivery
-from acemq.transports.base.leases import DeliveryLease, LeaseHolder
-from acemq.transports.base.subscription import PolledSubscription
+from acemq.transports.base.subscription import DeliveryLease, LeaseHolder, PolledSubscription
 
 from .admin import Commit, Topic
 from .entries import QueueEntry

@@ -21,7 +21,7 @@ from acemq.core.transport import (
     Unroutable,
 )
 from acemq.errors import AcemqError, CapabilityError
-from acemq.transports.base.routing import ROUTE_CACHE_SIZE
+from acemq.transports.base.topology import ROUTE_CACHE_SIZE
 
 from .admin import Admin, Topic
 from .cluster import Cluster

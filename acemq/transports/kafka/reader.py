@@ -20,7 +20,7 @@ from acemq._util.aio import TaskSet, end_task, supervise
 from acemq.core.transport import LostBy
 from acemq.errors import AcemqError
 from acemq.transports.base.events import Condition, TimedEvent
-from acemq.transports.base.leases import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder
 
 from .admin import Partition
 from .clients import log

@@ -8,7 +8,7 @@ from contextlib import suppress
 from acemq._util.aio import TaskSet, end_task, mark_as_read
 from acemq.core.transport import Delivery, QueueUnavailable, Sink
 from acemq.errors import CapabilityError, ClosedError
-from acemq.transports.base.leases import PulledDeliveries
+from acemq.transports.base.subscription import PulledDeliveries
 
 from .admin import CALL_SECONDS, Partition
 from .entries import QueueEntry

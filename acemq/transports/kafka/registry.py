@@ -9,7 +9,7 @@ import msgspec
 from confluent_kafka import Message
 
 from acemq.core.transport import QueueMissing
-from acemq.transports.base.routing import TopologySnapshot
+from acemq.transports.base.topology import TopologySnapshot
 
 from .admin import Admin, Topic
 from .entries import TOPOLOGY_TOPIC, BindingEntry, Entry, ExchangeEntry, ExternalEntry, MarkEntry, QueueEntry

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from acemq.core.transport import Settled, Settlement, Verb
-from acemq.transports.base.leases import report_stale
+from acemq.transports.base.subscription import report_stale
 
 from .admin import CALL_SECONDS
 from .clients import log

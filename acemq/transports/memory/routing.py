@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from acemq.core.topology import Exchange, ExchangeKind, matches
-from acemq.transports.base.routing import ROUTE_CACHE_SIZE
+from acemq.transports.base.topology import ROUTE_CACHE_SIZE
 
 
 class MemoryExchange:

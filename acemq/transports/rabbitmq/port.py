@@ -43,8 +43,8 @@ from acemq.core.transport import (
     Unbinding,
 )
 from acemq.errors import AcemqError, CapabilityError, ConfigurationError
-from acemq.transports.base.arguments import check_mode
 from acemq.transports.base.life_cycle import LifeCycle
+from acemq.transports.base.options import check_mode
 from acemq.transports.base.reconnecting import FailureLog
 
 from . import capabilities, frames, unacked

@@ -14,8 +14,7 @@ import msgspec
 
 from acemq.core.topology import ExchangeKind, Topology
 from acemq.core.transport import QueueMissing
-from acemq.transports.base.routing import TopologySnapshot
-from acemq.transports.base.topology import decode_queue, encode_queue, is_private
+from acemq.transports.base.topology import TopologySnapshot, decode_queue, encode_queue, is_private
 
 from .keys import RedisQueue
 

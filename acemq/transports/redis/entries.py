@@ -20,7 +20,7 @@ from acemq.core.transport import (
     PublishResult,
 )
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.transports.base.leases import DeliveryLease
+from acemq.transports.base.subscription import DeliveryLease
 
 from .keys import RedisQueue
 

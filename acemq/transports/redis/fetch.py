@@ -34,7 +34,7 @@ import msgspec
 from acemq._drivers.redis import Argument, RedisConnection, ReplyLost
 from acemq.core.transport import ROUTED, Delivery, TransportError
 from acemq.errors import AcemqError
-from acemq.transports.base.leases import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder
 from acemq.transports.base.topology import queue_for_expired
 
 from . import scripts

@@ -7,7 +7,7 @@ from contextlib import suppress
 from acemq._drivers.redis import RedisAddress
 from acemq._util.aio import supervise
 from acemq.errors import AcemqError
-from acemq.transports.base.leases import PulledDeliveries
+from acemq.transports.base.subscription import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import EntryLease

@@ -15,7 +15,7 @@ from acemq._drivers.redis import Argument, ReplyLost
 from acemq.core.headers import to_text
 from acemq.core.transport import Blocked, Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
 from acemq.errors import ClosedError, ConfigurationError
-from acemq.transports.base.leases import renew_held, report_stale
+from acemq.transports.base.subscription import renew_held, report_stale
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches

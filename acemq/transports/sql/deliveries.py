@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from acemq._drivers.sql.statements import Row, decode_text
 from acemq.core.headers import ID, NONE, Headers, from_text
 from acemq.core.transport import Delivery
-from acemq.transports.base.leases import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder
 
 from .publish import StoredProperties, decode_properties
 from .settle import DeliveryHandle

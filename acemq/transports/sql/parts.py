@@ -10,7 +10,7 @@ from acemq.core.transport import (
     Capabilities,
     TransportError,
 )
-from acemq.transports.base.leases import PulledDeliveries
+from acemq.transports.base.subscription import PulledDeliveries
 
 from .cleanup import SqlCleaner
 from .database import Database, FileDatabase

@@ -37,11 +37,10 @@ from acemq.core.transport import (
     Unbinding,
 )
 from acemq.errors import ClosedError, ConfigurationError
-from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.events import TimedEvent
-from acemq.transports.base.leases import renew_held, report_stale
 from acemq.transports.base.life_cycle import LifeCycle
-from acemq.transports.base.options import check_lease, lease_terms
+from acemq.transports.base.options import check_lease, check_mode, check_pull, check_subscription, lease_terms
+from acemq.transports.base.subscription import renew_held, report_stale
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
 
 from . import topology as tables

@@ -11,8 +11,7 @@ import sqlalchemy as sa
 
 from acemq._drivers.sql.statements import Statements, decode_text
 from acemq.core.topology import ExchangeKind, Queue
-from acemq.transports.base.routing import TopologySnapshot
-from acemq.transports.base.topology import decode_queue, queue_for_expired
+from acemq.transports.base.topology import TopologySnapshot, decode_queue, queue_for_expired
 
 _MICROSECOND = timedelta(microseconds=1)
 MAX_MICROSECONDS = 2**61

@@ -27,7 +27,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import AcemqError
 from acemq.transports.base.coalescer import Coalescer
-from acemq.transports.base.leases import DeliveryLease
+from acemq.transports.base.subscription import DeliveryLease
 
 from .publish import empty_if_default, encode_properties, once_if_equal
 from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector

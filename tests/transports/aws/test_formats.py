@@ -12,7 +12,7 @@ from acemq.transports.aws.envelope import read_message, write_message
 from acemq.transports.aws.filters import filter_for, from_policy, to_policy
 from acemq.transports.aws.matching import may_match
 from acemq.transports.aws.names import name_at_aws
-from acemq.transports.base.leases import DeliveryLease
+from acemq.transports.base.subscription import DeliveryLease
 from tests.transports.aws.stub import sns
 
 NAMES = {
