@@ -8,8 +8,8 @@ import json
 from contextlib import nullcontext, suppress
 
 from acemq.core.transport import MessageRefused, Outgoing
+from acemq.transports.aws.capabilities import ILLEGAL_CHARACTER
 from acemq.transports.aws.envelope import ENVELOPE, read_message, write_message
-from acemq.transports.aws.limits import ILLEGAL_CHARACTER
 from acemq.transports.base.subscription import DeliveryLease
 from tests.fuzz.inputs import joined, texts
 

@@ -14,8 +14,8 @@ from acemq.core.transport import ROUTED, Blocked, NotConnected, Phase, Published
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.coalescer import BatchRequest, Coalescer
 
+from .capabilities import DEDUPLICATION_SECONDS, MAX_BATCH_ENTRIES
 from .errors import of_entry
-from .limits import DEDUPLICATION_SECONDS, MAX_BATCH_ENTRIES
 from .reconnector import Answer, AwsReconnector
 
 MAX_IDLE_BATCHERS = 1_000

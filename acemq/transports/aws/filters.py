@@ -14,7 +14,7 @@ from acemq.core.topology import Binding, ExchangeKind
 from acemq.core.transport import Unbinding
 from acemq.errors import CapabilityError, TopologyError
 
-from .limits import ILLEGAL_CHARACTER
+from .capabilities import ILLEGAL_CHARACTER
 
 KEY = "acemq.key"
 TAIL = "acemq.tail"

@@ -22,7 +22,7 @@ from acemq.transports.base.options import (
     parse_seconds,
 )
 
-from .limits import MAX_WAIT_SECONDS
+from .capabilities import MAX_WAIT_SECONDS
 
 
 class AwsOptions(msgspec.Struct, frozen=True, kw_only=True):

@@ -8,11 +8,10 @@ from acemq.transports.base.subscription import PulledDeliveries
 
 from .directory import AwsDirectory
 from .options import AwsOptions
-from .polls import OpenPolls
 from .publish import AwsPublisher
 from .reconnector import AwsReconnector
 from .routes import TopicRoutes
-from .settle import AwsSettler, SqsLease
+from .settle import AwsSettler, OpenPolls, SqsLease
 from .subscription import SqsSubscription
 from .topology import AwsTopology
 

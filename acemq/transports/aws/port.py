@@ -30,7 +30,6 @@ from acemq.transports.base.options import check_lease, check_mode, check_pull, c
 from acemq.transports.base.subscription import report_stale
 from acemq.transports.base.topology import with_dead_letter_queues
 
-from .attributes import check_queues
 from .capabilities import OF_NEW_QUEUE, OF_NEW_TOPIC, max_receives
 from .envelope import write_message
 from .options import AwsOptions
@@ -39,9 +38,9 @@ from .publish import refused
 from .readers import live_readers, show_reader
 from .receive import SqsPull
 from .reconnector import server_name
-from .redrive import warning_for
+from .settle import warning_for
 from .subscription import SqsSubscription
-from .topology import counts_of
+from .topology import check_queues, counts_of
 
 log = logging.getLogger("acemq.aws")
 

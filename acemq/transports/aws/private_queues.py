@@ -12,8 +12,7 @@ from acemq.core.transport import QueueMissing
 from acemq.errors import AcemqError
 
 from .bindings import AwsBindings
-from .directory import AwsTarget, all_of
-from .names import with_legal_characters
+from .directory import AwsTarget, all_of, with_legal_characters
 from .reconnector import AwsReconnector
 
 OWNER_TAG = "acemq:owner"

@@ -11,12 +11,10 @@ from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.subscription import LeaseHolder
 
-from .capabilities import max_receives
+from .capabilities import DEDUPLICATION_SECONDS, DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES, max_receives
 from .envelope import SYSTEM_ATTRIBUTES, read_message
-from .limits import DEDUPLICATION_SECONDS, DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES
 from .reconnector import CALL_SECONDS
-from .redrive import replacement_of
-from .settle import SqsLease
+from .settle import SqsLease, replacement_of
 lazy from .parts import AwsParts
 
 SHORTEST_POLL_SECONDS = 1

@@ -2,14 +2,20 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Coroutine, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import cache
 from itertools import batched
 from math import ceil
-from typing import Any
+from typing import Any, NamedTuple
 
+from msgspec.structs import replace
+
+from acemq.core import headers as h
+from acemq.core.clock import Clock
+from acemq.core.delivery_limit import equal_copy
+from acemq.core.topology import dead_letter_queue_of
 from acemq.core.transport import (
     Delivery,
     Outgoing,
@@ -25,13 +31,11 @@ from acemq.errors import ClosedError
 from acemq.transports.base.subscription import DeliveryLease, renew_held, report_stale
 
 from .batching import BatchCall, BatchEntry, Batchers
+from .capabilities import MAX_BATCH_ENTRIES, MAX_VISIBILITY_SECONDS
 from .directory import AwsTarget
 from .errors import CallRefused
-from .limits import MAX_BATCH_ENTRIES, MAX_VISIBILITY_SECONDS
-from .polls import OpenPolls
 from .publish import AwsPublisher
 from .reconnector import CALL_SECONDS, AwsReconnector
-from .redrive import delayed
 
 MAX_TRIES = 3
 HOLD_MARGIN_SECONDS = 30
@@ -232,3 +236,77 @@ def _can_requeue(item: Settlement) -> bool:
     wanted = "other headers" if item.headers is not None else f"a delay of {item.delay}"
     log.error("SQS cannot requeue message %r of %r with %s", item.delivery.message_id, item.delivery.queue, wanted)
     return False
+
+
+# Keeps messages that acemq returns out of the dead-letter queue of a redrive policy.
+#
+# SQS moves a message there instead of delivering it more than `maxReceiveCount` times, even if no handler has seen it.
+# So a message that has had its last receive is not made visible again, but replaced by a copy.
+
+
+def replacement_of(delivery: Delivery, limit: int | None, clock: Clock) -> Outgoing | None:
+    """Return the copy that replaces a requeue. `None`: it has receives left, or its copy would hide its fault."""
+    receives = delivery.deliveries or 1
+    if limit is None or receives < limit or delivery.fault is not None:
+        return None
+    copy = equal_copy(delivery, clock)
+    earlier = h.count(delivery.headers, h.EARLIER_DELIVERIES) + receives
+    # As after a requeue, its deliveries still count towards `max_deliveries`.
+    counts = {h.EARLIER_DELIVERIES: h.cap_integer(earlier), h.POSTPONED: h.count(delivery.headers, h.POSTPONED)}
+    return replace(copy, headers={**copy.headers, **counts})
+
+
+def delayed(copy: Outgoing, queue: AwsTarget, seconds: int) -> Outgoing | None:
+    """Return the copy for a requeue with this delay. `None`: it would be handled too early."""
+    if not seconds:
+        return copy
+    delay = timedelta(seconds=seconds)
+    longest = queue.can.publish_delay
+    if longest is None or (delay > longest and h.DUE_AT not in copy.headers):
+        return None
+    postponed = h.cap_integer(h.count(copy.headers, h.POSTPONED) + 1)
+    return replace(copy, delay=min(delay, longest), headers={**copy.headers, h.POSTPONED: postponed})
+
+
+def warning_for(queue: AwsTarget, limit: int) -> str:
+    """Return what a consumer of a queue with a redrive policy must know."""
+    order = " A stop can then put messages behind later ones of their group." if queue.is_fifo else ""
+    return (
+        f"queue {queue.name!r} has a redrive policy with maxReceiveCount={limit}. It does not limit "
+        f"the attempts of retry=, which end in {dead_letter_queue_of(queue.name)!r}. After a crash, it can also move "
+        f"messages that no handler has seen, so acemq replaces those near the limit by copies.{order} Remove the policy"
+    )
+
+
+# The open long polls of all subscriptions. SQS has no call that ends one, so they outlast a stop or a pause.
+
+
+class _OpenPoll(NamedTuple):
+    queue: str
+    ends_at: float
+    """When the poll ends if no message comes before, by the event loop's clock."""
+    is_wanted: Callable[[], bool]
+
+
+class OpenPolls:
+    def __init__(self, server: AwsReconnector) -> None:
+        self._server = server
+        self._open: dict[asyncio.Task[None], _OpenPoll] = {}
+
+    def start(self, queue: str, poll: Coroutine[Any, Any, None], is_wanted: Callable[[], bool]) -> asyncio.Task[None]:
+        """`is_wanted`: whether its subscription would deliver what the poll gets now."""
+        task = self._server.track(poll)
+        self._open[task] = _OpenPoll(queue, self._server.time() + self._server.options.wait_seconds, is_wanted)
+        task.add_done_callback(self._open.pop)
+        return task
+
+    def seconds_until_unwanted_end(self, queue: str) -> int:
+        """Return how long polls may still take messages of this queue only to requeue them."""
+        polls = (poll for task, poll in self._open.items() if poll.queue == queue and not task.done())
+        now = self._server.time()
+        return max((max(ceil(poll.ends_at - now), 1) for poll in polls if not poll.is_wanted()), default=0)
+
+    def cancel(self, queues: Container[str]) -> None:
+        for task, poll in self._open.items():
+            if poll.queue in queues:
+                task.cancel()

@@ -20,7 +20,7 @@ from acemq.core.transport import (
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.subscription import LeasedSubscription
 
-from .limits import MAX_BATCH_ENTRIES
+from .capabilities import MAX_BATCH_ENTRIES
 from .receive import SHORTEST_POLL_SECONDS, SqsReceiver
 from .reconnector import MAX_FAILURE_PAUSE_SECONDS
 from .settle import SqsLease

@@ -5,7 +5,7 @@ import os
 import pytest
 import trustme
 
-from acemq.transports.aws import bindings, limits
+from acemq.transports.aws import bindings, capabilities
 from tests.services import free_ports
 from tests.services.moto import Moto, aws_environment
 from tests.transports.aws.client import client_of
@@ -38,7 +38,7 @@ def only_loopback(monkeypatch, closed_endpoint, one_authority):
 @pytest.fixture(autouse=True)
 def short_pauses(monkeypatch):
     """The servers of the tests apply a change at once."""
-    monkeypatch.setattr(limits, "NEW_QUEUE_SECONDS", 0)
+    monkeypatch.setattr(capabilities, "NEW_QUEUE_SECONDS", 0)
     monkeypatch.setattr(bindings, "READ_BACK_SECONDS", 0.01)
 
 

@@ -8,10 +8,10 @@ import pytest
 from acemq import CapabilityError
 from acemq.core.topology import Binding, matches
 from acemq.testing.conformance.workbench import outgoing
+from acemq.transports.aws.directory import name_at_aws
 from acemq.transports.aws.envelope import read_message, write_message
 from acemq.transports.aws.filters import filter_for, from_policy, to_policy
-from acemq.transports.aws.matching import may_match
-from acemq.transports.aws.names import name_at_aws
+from acemq.transports.aws.routes import may_match
 from acemq.transports.base.subscription import DeliveryLease
 from tests.transports.aws.stub import sns
 

@@ -10,7 +10,7 @@ import pytest
 
 import acemq
 from acemq import RetryPolicy, Topology
-from acemq.transports.aws.names import name_at_aws
+from acemq.transports.aws.directory import name_at_aws
 from tests.support.waiting import until
 from tests.transports.aws.client import QUICK, SECOND
 from tests.transports.aws.stub import Unruly, lose_answer, refuse

@@ -8,9 +8,9 @@ import pytest
 from botocore.retries.standard import ThrottledRetryableChecker
 
 from acemq.core.topology import Queue
-from acemq.transports.aws import errors, limits
-from acemq.transports.aws.attributes import attributes_of_new
+from acemq.transports.aws import capabilities, errors
 from acemq.transports.aws.envelope import SYSTEM_ATTRIBUTES
+from acemq.transports.aws.topology import attributes_of_new
 
 
 @cache
@@ -35,27 +35,27 @@ def codes(service):
 
 SEND, PUBLISH = "sqs.SendMessageBatch", "sns.PublishBatch"
 STATEMENTS = [
-    (SEND, f"up to {limits.MAX_BATCH_ENTRIES} messages"),
-    (PUBLISH, f"up to {limits.MAX_BATCH_ENTRIES} messages"),
+    (SEND, f"up to {capabilities.MAX_BATCH_ENTRIES} messages"),
+    (PUBLISH, f"up to {capabilities.MAX_BATCH_ENTRIES} messages"),
     ("sqs.DeleteMessageBatch", "up to ten messages"),
-    ("sqs.ChangeMessageVisibilityBatch", f"up to {limits.MAX_BATCH_ENTRIES} ChangeMessageVisibility requests"),
-    ("sqs.ReceiveMessage.MaxNumberOfMessages", f"1 to {limits.MAX_BATCH_ENTRIES}."),
-    (SEND, f"are both 1 MiB {limits.MAX_QUEUE_MESSAGE_BYTES:,} bytes"),
-    (PUBLISH, f"are both 256 KiB ({limits.DEFAULT_TOPIC_MESSAGE_BYTES:,} bytes)"),
+    ("sqs.ChangeMessageVisibilityBatch", f"up to {capabilities.MAX_BATCH_ENTRIES} ChangeMessageVisibility requests"),
+    ("sqs.ReceiveMessage.MaxNumberOfMessages", f"1 to {capabilities.MAX_BATCH_ENTRIES}."),
+    (SEND, f"are both 1 MiB {capabilities.MAX_QUEUE_MESSAGE_BYTES:,} bytes"),
+    (PUBLISH, f"are both 256 KiB ({capabilities.DEFAULT_TOPIC_MESSAGE_BYTES:,} bytes)"),
     (PUBLISH, "must not exceed the topic's MaximumMessageSize"),
-    (f"{SEND}.Entries.DelaySeconds", f"0 to {limits.MAX_DELAY_SECONDS}."),
+    (f"{SEND}.Entries.DelaySeconds", f"0 to {capabilities.MAX_DELAY_SECONDS}."),
     (f"{SEND}.Entries.DelaySeconds", "you can't set DelaySeconds per message"),
-    ("sqs.CreateQueue.Attributes", f"to {limits.MAX_RETENTION_SECONDS:,} seconds (14 days)"),
-    ("sqs.CreateQueue.Attributes", f"from 0 to {limits.MAX_WAIT_SECONDS} (seconds)"),
+    ("sqs.CreateQueue.Attributes", f"to {capabilities.MAX_RETENTION_SECONDS:,} seconds (14 days)"),
+    ("sqs.CreateQueue.Attributes", f"from 0 to {capabilities.MAX_WAIT_SECONDS} (seconds)"),
     (
         "sqs.CreateQueue.Attributes",
-        f"0 to {limits.MAX_VISIBILITY_SECONDS:,} (12 hours). Default: {limits.DEFAULT_VISIBILITY_SECONDS}.",
+        f"0 to {capabilities.MAX_VISIBILITY_SECONDS:,} (12 hours). Default: {capabilities.DEFAULT_VISIBILITY_SECONDS}.",
     ),
     ("sqs.ChangeMessageVisibility", "greater than the maximum time left, Amazon SQS returns an error"),
-    ("sqs.CreateQueue.QueueName", f"up to {limits.MAX_QUEUE_NAME_LENGTH} characters"),
+    ("sqs.CreateQueue.QueueName", f"up to {capabilities.MAX_QUEUE_NAME_LENGTH} characters"),
     ("sqs.CreateQueue.QueueName", "alphanumeric characters, hyphens (-), and underscores (_)"),
-    ("sns.CreateTopic.Name", f"between 1 and {limits.MAX_TOPIC_NAME_LENGTH} characters"),
-    (f"{SEND}.Entries.MessageDeduplicationId", f"{limits.DEDUPLICATION_SECONDS // 60}-minute"),
+    ("sns.CreateTopic.Name", f"between 1 and {capabilities.MAX_TOPIC_NAME_LENGTH} characters"),
+    (f"{SEND}.Entries.MessageDeduplicationId", f"{capabilities.DEDUPLICATION_SECONDS // 60}-minute"),
     (f"{SEND}.Entries.MessageGroupId", "MessageGroupId is 128 characters"),
     (f"{SEND}.Entries.MessageGroupId", "enables fair queues"),
     ("sqs.CreateQueue", "wait at least one second after the queue is created"),
@@ -76,7 +76,7 @@ def test_the_illegal_characters_are_all_that_the_model_does_not_allow():
     allowed = set()
     for first, last in re.findall(r"#x(\w+)(?: to #x(\w+))?", documentation(SEND)):
         allowed.update(range(int(first, 16), int(last or first, 16) + 1))
-    illegal = set(map(ord, limits.ILLEGAL_CHARACTER.findall("".join(map(chr, range(0x110000))))))
+    illegal = set(map(ord, capabilities.ILLEGAL_CHARACTER.findall("".join(map(chr, range(0x110000))))))
     assert illegal.isdisjoint(allowed)
     assert len(illegal) + len(allowed) == 0x110000
 
