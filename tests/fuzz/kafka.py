@@ -6,7 +6,7 @@ Reading raises nothing. When the progress is committed again, its note fits, and
 from contextlib import nullcontext
 
 from acemq.transports.kafka.admin import Commit
-from acemq.transports.kafka.progress import MAX_NOTE_BYTES, FeedProgress
+from acemq.transports.kafka.feed import MAX_NOTE_BYTES, FeedProgress
 
 TOPIC_ID = "KbLGxlSF"
 SEEDS = [

@@ -6,12 +6,15 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import cast
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
+from confluent_kafka import TIMESTAMP_NOT_AVAILABLE, Consumer, KafkaError, KafkaException, Message, TopicPartition
+
+from acemq.core.gaps import GAP_CONTENT_TYPE
+from acemq.core.transport import Delivery
 
 from .admin import Partition, Topic
 from .clients import POLL_SECONDS, Clients, ClientThread, is_denied, log
 from .entries import TOPOLOGY_TOPIC
-from .gaps import RecordGap
+from .records import Origin
 
 MAX_BUFFERED_BYTES = 4 * 2**20
 """Memory for the records of one partition that wait in this process. Its fetching goes on when half of it is free."""
@@ -261,3 +264,41 @@ class Fetchers:
     def _all_cursors(self) -> list[FetchCursor]:
         """The threads call this, and so it reads copies."""
         return [cursor for fetcher in self._running.copy() for cursor in fetcher.cursors.copy().values()]
+
+
+# The stand-in for deleted records of an ordered queue. See `acemq.core.gaps`.
+
+
+class RecordGap:
+    """It waits in a feed at the first missing offset, and so has the methods of a record that a feed uses."""
+
+    def __init__(self, offset: int, text: str) -> None:
+        self._offset, self._text = offset, text
+
+    def __len__(self) -> int:
+        return 0
+
+    def offset(self) -> int:
+        return self._offset
+
+    def key(self) -> None:
+        return None
+
+    def timestamp(self) -> tuple[int, int]:
+        return TIMESTAMP_NOT_AVAILABLE, -1
+
+    def to_delivery(self, origin: Origin, receipt: object, count: int, *, redelivered: bool) -> Delivery:
+        return Delivery(
+            queue=origin.queue,
+            body=self._text.encode(),
+            headers={},
+            message_id=f"{origin.id_prefix}{self._offset}:gap",
+            content_type=GAP_CONTENT_TYPE,
+            exchange=origin.exchange,
+            routing_key=origin.routing_key,
+            redelivered=redelivered,
+            deliveries=count,
+            partition=origin.id_prefix,
+            fault=self._text,
+            receipt=receipt,
+        )

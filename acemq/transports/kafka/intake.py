@@ -16,8 +16,7 @@ from .entries import QueueEntry
 from .feed import Feed
 from .fetcher import offset_of
 from .records import routing_key_of
-from .registry import Registry
-from .tables import Tables
+from .registry import Registry, Tables
 
 
 class Intake:

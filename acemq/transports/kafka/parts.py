@@ -21,9 +21,8 @@ from .positions import Positions
 from .producer import RecordWriter
 from .publisher import KafkaPublisher
 from .readers import Readers
-from .registry import Registry
+from .registry import Registry, Tables
 from .stuck_delays import StuckDelays
-from .tables import Tables
 
 _LOSS_SHOWN_SECONDS = 3_600.0
 _LEAST_CLOSING_SECONDS = 0.5

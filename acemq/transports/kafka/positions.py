@@ -10,13 +10,11 @@ from acemq.core.transport import AccessDenied
 from .admin import Admin, Commit, Partition, Topic
 from .clients import log
 from .entries import MarkEntry, QueueEntry
-from .feed import Feed
+from .feed import Feed, FeedProgress, is_for_deleted_topic, is_for_other_topic
 from .member import GroupMember
 from .producer import RecordWriter
-from .progress import FeedProgress, is_for_deleted_topic, is_for_other_topic
 from .records import NewRecord
-from .registry import QueuePlace, Registry, SourceTopic
-from .tables import Tables
+from .registry import QueuePlace, Registry, SourceTopic, Tables
 
 
 class QueueInput(NamedTuple):

@@ -10,7 +10,7 @@ import acemq
 from acemq import AcemqError, App, CapabilityError, ConfigurationError, From, Message, Topology, TopologyError
 from acemq.transports.kafka import transport
 from acemq.transports.kafka.admin import Commit
-from acemq.transports.kafka.progress import MAX_NOTE_BYTES, FeedProgress, is_for_deleted_topic
+from acemq.transports.kafka.feed import MAX_NOTE_BYTES, FeedProgress, is_for_deleted_topic
 from tests.services import free_ports
 from tests.support.secret import PASSWORD
 from tests.support.waiting import until
