@@ -31,10 +31,9 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transports.memory.faults import PlannedFaults
-from acemq.transports.memory.groups import GroupedQueue
 from acemq.transports.memory.profiles import MAX_MESSAGE_BYTES, Profile
 from acemq.transports.memory.publishing import publish_one
-from acemq.transports.memory.queues import DELAYED, HELD, MemoryQueue, QueuedMessage, check_headers
+from acemq.transports.memory.queues import DELAYED, HELD, GroupedQueue, MemoryQueue, QueuedMessage, check_headers
 from acemq.transports.memory.routing import MemoryExchange
 from acemq.transports.memory.subscription import ClientLink, DeliveryHandle, DeliveryHolder, Subscription, log
 from acemq.transports.memory.timers import CLOCK_RESOLUTION_SECONDS, TimerKind, TimerQueue

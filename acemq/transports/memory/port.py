@@ -34,7 +34,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.options import check_mode, check_subscription
-from acemq.transports.memory import topology as memory_topology
+from acemq.transports.memory import connection as memory_topology
 from acemq.transports.memory.connection import MemoryConnection
 from acemq.transports.memory.faults import Delay, Effect, Raises
 from acemq.transports.memory.queues import check_headers
