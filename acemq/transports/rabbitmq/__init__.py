@@ -40,8 +40,7 @@ def transport(url: str, /, **options: Any) -> Transport:
         if (missing.name or "").partition(".")[0] in ("aiormq", "pamqp", "yarl"):
             raise MissingExtraError("amqp://", "rabbitmq") from None
         raise
-    from .address import parse
-    from .authentication import Authenticator
+    from .address import Authenticator, parse
 
     address = parse(url)
     for option in options:

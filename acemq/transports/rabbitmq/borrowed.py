@@ -25,8 +25,7 @@ from acemq.core.transport import BadHeader, LostBy, TransportState
 from acemq.transports.base.reconnecting import FailureLog
 
 from . import field_table
-from .address import BrokerAddress
-from .authentication import Authenticator
+from .address import Authenticator, BrokerAddress
 from .connection import AmqpConnection, close_channel
 from .frames import BODY, HEADER, METHOD, MalformedFrameError
 from .port import RabbitMQTransport

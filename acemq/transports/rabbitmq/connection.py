@@ -25,8 +25,7 @@ from acemq.core.transport import AccessDenied, LostBy, NotConnected, TransportEr
 from acemq.errors import SecurityError
 
 from . import frames
-from .address import BrokerAddress, Host
-from .authentication import Authenticator
+from .address import Authenticator, BrokerAddress, Host
 from .broker_errors import channel_error
 from .protocol import CLOSED_LOCALLY, AmqpProtocol, ChannelHandler, CloseReason
 

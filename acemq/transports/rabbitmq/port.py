@@ -48,8 +48,7 @@ from acemq.transports.base.options import check_mode
 from acemq.transports.base.reconnecting import FailureLog
 
 from . import capabilities, frames, unacked
-from .address import BrokerAddress
-from .authentication import Authenticator
+from .address import Authenticator, BrokerAddress
 from .availability import is_orphaned
 from .connection import ANSWER_TIMEOUT_SECONDS
 from .exclusive import ExclusiveLock, MarkerWatch, ReaderLock, is_in_use

@@ -13,8 +13,7 @@ from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import SecurityError
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
-from .address import BrokerAddress, Host
-from .authentication import Authenticator
+from .address import Authenticator, BrokerAddress, Host
 from .connection import CONNECT_TIMEOUT_SECONDS, AmqpConnection, connect
 
 log = logging.getLogger("acemq.rabbitmq")

@@ -41,8 +41,7 @@ from .prefetch_mark import PrefetchMark, take_at_once
 from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
-from .streams import StreamChannel, offset_argument
-from .subscribe_options import SubscribeOptions
+from .subscribe_options import StreamChannel, SubscribeOptions, offset_argument
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries, requeue
 

@@ -11,8 +11,7 @@ from acemq.core.clock import MovableClock
 from acemq.core.security import Credentials, CredentialsSource
 from acemq.core.transport import NotConnected
 from acemq.errors import SecurityError
-from acemq.transports.rabbitmq.address import parse
-from acemq.transports.rabbitmq.authentication import Authenticator
+from acemq.transports.rabbitmq.address import Authenticator, parse
 from tests.support.waiting import LIMIT_SECONDS, until
 
 

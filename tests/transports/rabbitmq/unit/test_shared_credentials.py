@@ -7,8 +7,7 @@ import pytest
 
 from acemq import Credentials
 from acemq.core.clock import SYSTEM
-from acemq.transports.rabbitmq.address import parse
-from acemq.transports.rabbitmq.authentication import Authenticator
+from acemq.transports.rabbitmq.address import Authenticator, parse
 
 
 @pytest.mark.parametrize("turns", range(10))
