@@ -11,7 +11,7 @@ from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT
 from .fetch import RedisFetcher
 from .keys import RedisQueue, topology_key
-from .markers import OWNER_LEASE_SECONDS
+from .topology import OWNER_LEASE_SECONDS
 lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")

@@ -11,10 +11,9 @@ from acemq.transports.base.subscription import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import EntryLease
-from .expiring import ExpiringQueues
+from .fetch import RedisPull
 from .options import RedisOptions
-from .publish import RedisPublisher
-from .pull import RedisPull
+from .publish import ExpiringQueues, RedisPublisher
 from .reconnector import CALL_SECONDS, RedisReconnector
 from .settle import REQUEUE, RedisSettler
 from .subscription import RedisSubscription

@@ -1,10 +1,12 @@
 """Routes messages and writes them to their queues. A write is repeated only if it certainly has not happened."""
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from itertools import batched
 
-from acemq._drivers.redis import Argument, ForeignKeyFound, RedisConnection
+from acemq._drivers.redis import Argument, ForeignKeyFound, RedisClient, RedisConnection
 from acemq._drivers.redis.errors import ReplyLost
 from acemq.core.transport import (
     ROUTED,
@@ -20,14 +22,12 @@ from acemq.core.transport import (
     Unroutable,
 )
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
-from acemq.transports.base.events import Condition
+from acemq.transports.base.events import Condition, TimedEvent
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
-from .blocks import RedisBlocks
 from .entries import NewEntry, milliseconds, refused
-from .expiring import ExpiringQueues
-from .keys import RedisQueue
+from .keys import RedisQueue, topology_key
 from .options import make_client
 from .reconnector import RETRY_SECONDS, RedisReconnector
 from .topology import RedisTopology
@@ -292,3 +292,110 @@ def _combine(results: dict[str, PublishResult]) -> PublishResult:
     is_outage = all(isinstance(each.error, TimedOut | NotConnected | Blocked) for each in failures.values())
     kind = TimedOut if is_outage else TransportError
     return PublishResult(Published.FAILED, kind(f"it reached some queues, but maybe not {names}: {first.error}"))
+
+
+# Remembers why the server refuses publishes, and finds out when it accepts them again.
+
+
+log = logging.getLogger("acemq.redis")
+
+PROBE_SECONDS = 1.0
+
+
+class RedisBlocks:
+    def __init__(self, server: RedisReconnector, client: RedisClient, on_change: Callable[[], None]) -> None:
+        """`client` is that of the publisher."""
+        self._server, self._client, self._on_change = server, client, on_change
+        self.lack_of_replicas: Blocked | None = None
+        """While it is set, the server would take messages that cannot be confirmed. Each retry would add a copy."""
+        self._probe_keys: dict[str, bytes] = {}
+        """An unused key on the node that refuses, by the reason, which names that node."""
+        self._is_blocked = TimedEvent()
+
+    @property
+    def of_all(self) -> str | None:
+        """Why all publishes are refused."""
+        if self.lack_of_replicas is not None:
+            return str(self.lack_of_replicas)
+        return None if self._server.has_shards else next(iter(self._probe_keys), None)
+
+    @property
+    def of_shards(self) -> str | None:
+        """Why publishes to the queues of some shards are refused."""
+        if self._server.has_shards and self._probe_keys:
+            return "; ".join(self._probe_keys)
+        return None
+
+    def report(self, error: Blocked, queue: RedisQueue) -> None:
+        if str(error) not in self._probe_keys:
+            log.warning("publishes are refused: %s", error)
+            self._probe_keys[str(error)] = queue.key("unused")
+            self._is_blocked.set()
+            self._on_change()
+
+    def report_lack_of_replicas(self, queue: RedisQueue) -> None:
+        wanted = self._server.options.replicas
+        text = f"Redis at {self._server.name} has fewer replicas that answer than replicas={wanted}; start a replica"
+        self.lack_of_replicas = Blocked(text)
+        self.report(self.lack_of_replicas, queue)
+
+    async def count_replicas(self, connection: RedisConnection) -> int:
+        """Wait until enough replicas have the writes of this connection, and return how many have them."""
+        wanted = self._server.options.replicas
+        wait = self._server.options.replica_wait
+        found: int = await connection.call("WAIT", wanted, milliseconds(wait), blocks=wait.total_seconds())
+        return found
+
+    async def keep_probing(self) -> None:
+        while True:
+            await self._is_blocked.wait()
+            await asyncio.sleep(PROBE_SECONDS)
+            for reason, key in list(self._probe_keys.items()):
+                with suppress(AcemqError):  # it is still blocked, or the state shows an outage
+                    if self._server.is_connected and await self._accepts_writes(key):
+                        self._end(reason)
+
+    async def _accepts_writes(self, key: bytes) -> bool:
+        # A real write, because WAIT after none also counts a replica that has stopped answering.
+        connection = await self._client.connection_for(key)
+        await self._client.call("SET", key, "", "PX", 1, key=key)
+        wanted = self._server.options.replicas
+        return not wanted or await self.count_replicas(connection) >= wanted
+
+    def _end(self, reason: str) -> None:
+        del self._probe_keys[reason]
+        self.lack_of_replicas = None if reason == str(self.lack_of_replicas) else self.lack_of_replicas
+        if not self._probe_keys:
+            log.info("%s accepts publishes again", self._server.name)
+            self._is_blocked.clear()
+        self._on_change()
+
+
+# The list of queues that may hold messages with an expiry, so that the cleanup need not visit all queues.
+#
+# A script cannot write both to a queue and to the list, which are on different nodes of a cluster. So a publisher adds
+# its queues afterwards.
+
+
+class ExpiringQueues:
+    def __init__(self, server: RedisReconnector) -> None:
+        self._server = server
+        self.key = topology_key(server.options.prefix, "expiring")
+        self.unlisted: set[str] = set()
+        """Queues to which this client has written such a message since `flush`."""
+
+    async def flush(self) -> None:
+        names, self.unlisted = self.unlisted, set()
+        try:
+            await self._change(("add",), list(names))
+        except BaseException:
+            self.unlisted |= names
+            raise
+
+    async def remove(self, names: Sequence[str], *, listed_before: int) -> None:
+        """Remove queues that were found empty, unless a publisher has added them since that time of the server."""
+        await self._change(("remove", listed_before), names)
+
+    async def _change(self, verb: tuple[Argument, ...], names: Sequence[str]) -> None:
+        for part in batched(names, MAX_ITEMS_PER_SCRIPT, strict=False):
+            await self._server.run(scripts.LIST_EXPIRING, (self.key,), (*verb, *part))

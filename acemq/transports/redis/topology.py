@@ -6,23 +6,32 @@ finds the first step without the second completes it.
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from secrets import token_hex
-from typing import Any
+from typing import Any, cast
+
+import msgspec
 
 from acemq._drivers.redis import Argument, ForeignKeyFound, LuaScript
 from acemq._util.aio import side_by_side
-from acemq.core.topology import Binding, Finding, Topology, check_drift, without, without_binding
+from acemq.core.topology import Binding, ExchangeKind, Finding, Topology, check_drift, without, without_binding
 from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
-from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
+from acemq.transports.base.topology import (
+    TopologySnapshot,
+    as_created,
+    check_bindings,
+    decode_queue,
+    encode_queue,
+    find_differences,
+    is_private,
+    private_part,
+)
 
 from . import scripts
-from .attempts import Attempts
-from .declarations import StoredTopology, field_name
 from .keys import RedisQueue, topology_key
-from .markers import RedisMarker
 from .reconnector import RedisReconnector
+from .scripts import Attempts
 
 log = logging.getLogger("acemq.redis")
 
@@ -272,3 +281,87 @@ class RedisTopology:
         is_removed = await self._server.run(scripts.UNDECLARE, (self.key,), arguments)
         await self._load()
         return bool(is_removed)
+
+
+# The topology as the fields of one hash. The name of a field is a JSON array.
+#
+# ["exchange", name]                      its kind ["queue", name]                         its id, a space, and its
+# options ["binding", queue, exchange, pattern]   1 ["owner", queue, client]                1, for each client that has
+# declared a private queue version                                 a random text that each change replaces
+
+
+def field_name(*parts: str) -> bytes:
+    return msgspec.json.encode(parts)
+
+
+class StoredTopology(TopologySnapshot[RedisQueue]):
+    """The topology at one version."""
+
+    def __init__(self, prefix: str, fields: Mapping[bytes, bytes], earlier: StoredTopology | None = None) -> None:
+        """A queue that has not changed since `earlier` stays the same object."""
+        self.fields = fields
+        self.version = fields.get(b"version", b"")
+        self.owners: dict[str, list[str]] = {}
+        queues: dict[str, RedisQueue] = {}
+        exchanges: dict[str, ExchangeKind] = {}
+        bindings: list[tuple[str, str, str]] = []
+        for field, value in fields.items():
+            match [] if field == b"version" else msgspec.json.decode(field, type=list[str]):
+                case ["queue", name] if earlier is not None and earlier.fields.get(field) == value:
+                    queues[name] = earlier.queues[name]
+                case ["queue", name]:
+                    queue_id, _, options = value.decode().partition(" ")
+                    queues[name] = RedisQueue(prefix, decode_queue(name, options), queue_id)
+                case ["exchange", name]:
+                    exchanges[name] = cast("ExchangeKind", value.decode())
+                case ["binding", queue, exchange, pattern]:
+                    bindings.append((exchange, pattern, queue))
+                case ["owner", queue, client]:
+                    self.owners.setdefault(queue, []).append(client)
+                case _:
+                    pass  # the version, or a field of a newer release
+        super().__init__(queues, exchanges, bindings)
+
+    def queue(self, name: str) -> RedisQueue:
+        if name not in self.queues:
+            raise QueueMissing(f"there is no queue {name!r}")
+        return self.queues[name]
+
+    def changes_for(self, topology: Topology, client: str, queue_id: str) -> list[bytes]:
+        """Return the arguments of `declare.lua`: each field that the topology needs, its value now, and a new one."""
+        wanted: dict[bytes, str] = {}
+        for binding in topology.bindings:
+            wanted[field_name("binding", binding.queue, binding.exchange, binding.key)] = "1"
+            wanted[field_name("queue", binding.queue)] = wanted[field_name("exchange", binding.exchange)] = ""
+        for exchange in topology.exchanges:
+            wanted[field_name("exchange", exchange.name)] = exchange.kind
+        for queue in topology.queues:
+            wanted[field_name("queue", queue.name)] = f"{queue_id} {encode_queue(queue)}"
+            if is_private(queue):
+                wanted[field_name("owner", queue.name, client)] = "1"
+        return [word for field, new in wanted.items() for word in (field, self.fields.get(field, b""), new.encode())]
+
+
+# The marker of a client: how many declarations it has made, and when it last showed that it runs.
+
+
+OWNER_LEASE_SECONDS = 60
+"""A private queue stays this long after the last renewal of its owner's marker."""
+
+
+class RedisMarker:
+    def __init__(self, server: RedisReconnector) -> None:
+        self._server = server
+        self.client_id = token_hex(8)
+        prefix = server.options.prefix
+        self._keys = tuple(topology_key(prefix, name) for name in ("declarations", "markers", "renewals"))
+
+    async def run(self, script: LuaScript, *arguments: Argument) -> Any:
+        """Run a script that begins with `markers.lua`."""
+        return await self._server.run(script, self._keys, (self.client_id, *arguments))
+
+    async def running_among(self, clients: Collection[str]) -> set[str]:
+        if not clients:
+            return set()
+        renewed: list[bytes] = await self.run(scripts.RUNNING_CLIENTS, OWNER_LEASE_SECONDS)
+        return {each.decode() for each in renewed}.intersection(clients)
