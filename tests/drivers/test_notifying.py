@@ -17,7 +17,7 @@ from acemq._drivers.sql.notifications import notify_later_on
 from acemq._drivers.sql.statements import TableNames
 from acemq.jobs import JobContext, Jobs
 from acemq.transports.memory import MemoryBroker
-from acemq.transports.sql.notifications import channel_of
+from acemq.transports.sql.wake_ups import channel_of
 from tests.drivers.open_writers import open_writers
 from tests.stores.relaying import drained, record
 from tests.support.tiers import full_after

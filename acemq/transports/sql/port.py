@@ -45,7 +45,6 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 
 from . import topology as tables
 from .database import Database, database_of
-from .deliveries import to_deliveries
 from .exclusive import keep_queues_apart
 from .message_tables import MessageTables
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
@@ -53,7 +52,7 @@ from .parts import SqlParts
 from .publish import PreparedMessage, prepare
 from .reconnector import ANSWER_TIMEOUT_SECONDS
 from .settle import DeliveryHandle, SettleCommand, settle_command
-from .subscription import Subscription
+from .subscription import Subscription, to_deliveries
 from .transaction import publish_in_transaction
 
 log = logging.getLogger("acemq.sql")

@@ -2,12 +2,16 @@
 
 import asyncio
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime, timedelta
 
+from acemq._drivers.sql.statements import Row, decode_text
 from acemq._util.aio import shielded
 from acemq._util.inspection import implements
 from acemq.core.builds import HEAD_START, UNREADABLE_AFTER
+from acemq.core.headers import ID, NONE, Headers, from_text
 from acemq.core.transport import (
+    Delivery,
     FetchesInBatches,
     LostBy,
     NotConnected,
@@ -16,11 +20,11 @@ from acemq.core.transport import (
     SubscriptionPhase,
     TransportError,
 )
-from acemq.transports.base.subscription import LeasedSubscription
+from acemq.transports.base.subscription import LeasedSubscription, LeaseHolder
 
-from .deliveries import to_deliveries
 from .exclusive import ExclusiveLease
 from .fetch import FetchResult
+from .publish import StoredProperties, decode_properties
 from .settle import DeliveryHandle, SettleCommand
 lazy from .parts import SqlParts
 
@@ -345,3 +349,61 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._note_active_until(self.exclusive.until)
         self._lose(self.held, LostBy.LEASE)
         self._enter_phase(SubscriptionPhase.WAITING)
+
+
+# Makes deliveries of fetched rows.
+
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
+
+def _message_id_in(headers: Headers) -> str | None:
+    found = headers.get(ID)
+    return found if isinstance(found, str) else None
+
+
+def to_deliveries(
+    rows: Sequence[Row], queue: str, queue_id: int, fetch_id: str, holder: LeaseHolder, until: float
+) -> dict[DeliveryHandle, Delivery]:
+    deliveries: dict[DeliveryHandle, Delivery] = {}
+    for row in rows:
+        handle = DeliveryHandle(row[0], fetch_id, queue_id, holder=holder, until=until)
+        deliveries[handle] = _to_delivery(row, queue, handle)
+    return deliveries
+
+
+def _to_delivery(row: Row, queue: str, handle: DeliveryHandle) -> Delivery:
+    _, token, _, written_at, exchange, routing_key, headers_text, properties_text, body, _ = row
+    fault = None
+    headers: Headers = NONE
+    enqueued_at = expires_in = None
+    try:
+        enqueued_at = _EPOCH + timedelta(0, 0, written_at)  # microseconds; the keyword argument takes twice as long
+        headers = from_text(headers_text)
+        properties = decode_properties(properties_text)
+        if properties.expires_in is not None:
+            expires_in = timedelta(microseconds=properties.expires_in)
+    except (ValueError, OverflowError) as error:
+        properties = StoredProperties()
+        fault = f"its row cannot be read: {error}"
+    return Delivery(
+        queue=queue,
+        body=body,
+        headers=headers,
+        message_id=properties.message_id or _message_id_in(headers),
+        content_type=properties.content_type,
+        exchange=exchange if type(exchange) is str else decode_text(exchange),
+        routing_key=routing_key if type(routing_key) is str else decode_text(routing_key),
+        reply_to=properties.reply_to,
+        redelivered=token > 1,
+        deliveries=token,
+        fence=token,
+        lease_until=handle.until,
+        enqueued_at=enqueued_at,
+        priority=properties.priority,
+        expires_in=expires_in,
+        arrived_at=None if expires_in is None else datetime.now(UTC),
+        ordering_key=properties.ordering_key,
+        fault=fault,
+        receipt=handle,
+    )

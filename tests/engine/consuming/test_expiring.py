@@ -17,7 +17,7 @@ from acemq.core.envelope import to_millis
 from acemq.core.transport import Delivery
 from acemq.engine.consuming.receiving.due import has_expired
 from acemq.transports.memory import MemoryBroker, Profile
-from acemq.transports.sql import deliveries
+from acemq.transports.sql import subscription
 from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
 
@@ -301,7 +301,7 @@ async def test_nobody_sets_the_instant_by_hand(mq: AceMQ) -> None:
 
 
 async def test_a_server_whose_clock_is_behind_expires_no_fresh_message(tmp_path, monkeypatch):
-    monkeypatch.setattr(deliveries, "_EPOCH", deliveries._EPOCH - timedelta(hours=1))
+    monkeypatch.setattr(subscription, "_EPOCH", subscription._EPOCH - timedelta(hours=1))
     async with acemq.connect(f"sqlite:///{tmp_path}/queues.db") as mq:
         await mq.declare(Topology().queue("q", dead_letter=True))
         await mq.send("q", "fresh", expires_in=timedelta(minutes=10))
