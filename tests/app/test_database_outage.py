@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from acemq import Ack, App, FatalError, RetryPolicy, Topology
 from acemq.app import outages
 from acemq.core.ack import UNCLAIMED
-from acemq.patterns.ordered import store_watch
+from acemq.patterns.ordered import handovers
 from tests.stores.places import url_for
 from tests.support.proxy import Proxy
 from tests.support.waiting import until, until_async
@@ -137,8 +137,8 @@ async def test_any_other_failure_counts(name, database, tmp_path, cause):
 
 
 async def test_a_process_without_its_database_leaves_its_partitions(name, database, tmp_path, monkeypatch):
-    monkeypatch.setattr(store_watch, "CHECK_SECONDS", 0.02)
-    monkeypatch.setattr(store_watch, "PATIENCE_SECONDS", 0.04)
+    monkeypatch.setattr(handovers, "CHECK_SECONDS", 0.02)
+    monkeypatch.setattr(handovers, "PATIENCE_SECONDS", 0.04)
     reached = Database(tmp_path / "own.db")
     cut_off = Service(name, database.engine, lambda: query(database.engine), "ordered")
     healthy = Service(name, reached.engine, lambda: query(reached.engine), "ordered")

@@ -8,7 +8,7 @@ from sqlalchemy import NullPool, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 from acemq import App, Depends, Message, RetryPolicy, Topology
-from acemq.patterns.ordered import store_watch
+from acemq.patterns.ordered import handovers
 from tests.stores.places import url_for
 from tests.support.waiting import until
 
@@ -82,7 +82,7 @@ async def test_the_wait_for_the_pool_costs_no_attempt_under_a_time_limit(engine,
 
 @pytest.mark.full
 async def test_the_wait_for_the_pool_hands_no_partition_over(engine, name, monkeypatch):
-    monkeypatch.setattr(store_watch, "PATIENCE_SECONDS", store_watch.CHECK_SECONDS)
+    monkeypatch.setattr(handovers, "PATIENCE_SECONDS", handovers.CHECK_SECONDS)
     events, attempts, may_end = [], [], asyncio.Event()
     app = App(f"memory://{name}", database=engine, on_diagnostic=events.append)
     ledger = app.ordered("ledger", str).partitions(1).keyed_by(str).sharing()
@@ -97,7 +97,7 @@ async def test_the_wait_for_the_pool_hands_no_partition_over(engine, name, monke
     async with app.lifespan():
         await ledger.send_many(["a", "b"])
         await until(lambda: "QueuePool limit" in str(events))
-        await asyncio.sleep(4 * store_watch.CHECK_SECONDS)
+        await asyncio.sleep(4 * handovers.CHECK_SECONDS)
         may_end.set()
         await until(lambda: len(attempts) == 2)
     assert attempts == [1, 1]

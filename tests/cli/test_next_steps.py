@@ -361,7 +361,7 @@ async def test_the_idempotency_store_of_a_queue_is_repaired(operator, shop, mq):
 
 @follows("broker", "failing")
 async def test_the_idempotency_store_of_a_partition_is_repaired(operator, shop, mq, monkeypatch):
-    monkeypatch.setattr("acemq.patterns.ordered.store_watch.PATIENCE_SECONDS", 1)
+    monkeypatch.setattr("acemq.patterns.ordered.handovers.PATIENCE_SECONDS", 1)
     shop.has(lambda process: ledger_of(process).consume(idempotency=Claims(shop))(shop.hang))
     await shop.start()
     await mq.send("ledger.0", 1)

@@ -12,7 +12,7 @@ from acemq.control.status import held_key_status
 from acemq.ops.base.sources import reason_of
 from acemq.ops.base.wording import counted, quoted
 from acemq.ops.processes.control import Processes
-from acemq.patterns.ordered.force import is_error_of_age
+from acemq.patterns.ordered.failures import is_error_of_age
 from acemq.patterns.ordered.partition import HeldKey
 from acemq.stores.held import StoredKey
 lazy from acemq.app.program import Program

@@ -19,7 +19,7 @@ from acemq import (
     UnitOfWork,
 )
 from acemq.errors import ReplayError
-from acemq.patterns.ordered import force
+from acemq.patterns.ordered import failures
 from acemq.testing import MessageHarness
 from tests.patterns.held_bank import HeldBank
 from tests.patterns.ordered.ledgers import ledger_with
@@ -192,7 +192,7 @@ async def test_force_reaches_the_later_stops_of_a_route(engine):
 async def test_force_outlasts_a_failure_and_a_pause_and_ends_when_it_has_caught_up(
     engine, broker, name, request, monkeypatch
 ):
-    monkeypatch.setattr(force, "QUIET_SECONDS", 2)
+    monkeypatch.setattr(failures, "QUIET_SECONDS", 2)
     await purge_old_claim(engine, name)
     booked, failing = [], {"a2"}
 

@@ -15,7 +15,7 @@ from acemq.engine.connection import runtime_of
 from acemq.engine.telemetry import KEY_MISPLACED, OWNER_CHANGED
 from acemq.patterns.base.partition_keys import fnv1a
 from acemq.patterns.base.targets import RelayTargets, ordered_target
-from acemq.patterns.ordered.members import EXCHANGE, Member, Members, shares_of
+from acemq.patterns.ordered.sharing import EXCHANGE, Member, Members, shares_of
 from acemq.stores import OutboxRecord
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker

@@ -28,7 +28,7 @@ def isolated(scheduler, seed, errors):
         "time.monotonic": scheduler.monotonic,
         "time.perf_counter": scheduler.monotonic,
         "time.time": wall_time,
-        "acemq.patterns.ordered.members.token_hex": lambda size: random.randbytes(size).hex(),
+        "acemq.patterns.ordered.sharing.token_hex": lambda size: random.randbytes(size).hex(),
         "asyncio.Task": Task,
         "asyncio.all_tasks": all_tasks,
         # It watches the loop from a thread, in real time, and only reports.
