@@ -380,7 +380,7 @@ async def test_a_build_that_reads_the_message_of_a_step_is_deployed(operator, sh
         takes, step = (int, shop.fail) if shop.is_broken else (str, newer)
         process.app.pipeline("flow", takes).step("note", step)
 
-    monkeypatch.setattr("acemq.patterns.pipeline.consumer.LONGEST_PAUSE", timedelta())
+    monkeypatch.setattr("acemq.patterns.pipeline.running.LONGEST_PAUSE", timedelta())
     shop.has(pipeline)
     await shop.start()
     await mq.send("flow.note", "one")

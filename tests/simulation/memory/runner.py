@@ -38,7 +38,7 @@ def run(scenario, max_rounds=MAX_ROUNDS):
     scheduler = Scheduler(Random(scenario.seed))
     errors = []
     folder = tempfile.TemporaryDirectory() if scenario.has_database else nullcontext()
-    short_wait = patch("acemq.patterns.pipeline.consumer.UNREADABLE_AFTER", timedelta(seconds=UNREADABLE_SECONDS))
+    short_wait = patch("acemq.patterns.pipeline.running.UNREADABLE_AFTER", timedelta(seconds=UNREADABLE_SECONDS))
     with folder as path, short_wait, isolated(scheduler, scenario.seed, errors):
         return _run(World(scenario, History(errors=errors), scheduler, path), scheduler, max_rounds)
 

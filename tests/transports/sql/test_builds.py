@@ -12,7 +12,7 @@ from tests.transports.sql.parts import parts_of
 
 async def test_the_consumer_wakes_only_after_the_head_start(postgres_url, monkeypatch):
     monkeypatch.setattr(subscription, "HEAD_START", timedelta(minutes=30))
-    monkeypatch.setattr("acemq.patterns.pipeline.consumer.pause_after", lambda waited: timedelta(minutes=10))
+    monkeypatch.setattr("acemq.patterns.pipeline.running.pause_after", lambda waited: timedelta(minutes=10))
     async with (
         acemq.connect(f"{postgres_url}?create_schema=true") as mq,
         mq.pipeline("p", int).step("a", old_step).start(),
