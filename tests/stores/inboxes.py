@@ -3,8 +3,8 @@
 from sqlalchemy import NullPool, create_engine
 from sqlalchemy.orm import Session
 
+from acemq.core.claims.idempotency import ClaimRequest
 from acemq.core.claims.keys import LegacyForm, LegacyKey
-from acemq.core.claims.requests import ClaimRequest
 
 
 class WithoutThread(Session):

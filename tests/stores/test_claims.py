@@ -18,8 +18,8 @@ from acemq import (
     TopologyError,
 )
 from acemq.core.claims.claim_fingerprints import LEASED_BODY, note_of, queue_note
+from acemq.core.claims.idempotency import ClaimRequest, claim_in
 from acemq.core.claims.keys import claim_key
-from acemq.core.claims.requests import ClaimRequest, claim_in
 from acemq.core.clock import MovableClock
 from acemq.stores import Fingerprint
 from acemq.stores.sql.claims import store as idempotency

@@ -26,9 +26,8 @@ from acemq.contrib.django.address import driver_connection, url_of
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import is_testing
 from acemq.core.claims.arrivals import MAX_WAIT, MessageArrival, check_max_wait
-from acemq.core.claims.idempotency import RefusalAnswer
+from acemq.core.claims.idempotency import ClaimRequest, Lookup, OnceClaim, RefusalAnswer
 from acemq.core.claims.identity import OnceRefusal
-from acemq.core.claims.requests import ClaimRequest, Lookup, OnceClaim
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.stores import MAX_ATTEMPTS, IdempotencyClaim, OutboxRecord

@@ -13,7 +13,7 @@ from sqlalchemy import Connection
 from acemq._drivers.django import watches
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.watch.statements import NO_MARK, ClaimMark
-from acemq.core.claims.requests import ClaimRequest, OnceClaim
+from acemq.core.claims.idempotency import ClaimRequest, OnceClaim
 from acemq.errors import AcemqError, HandlerTypeError
 from acemq.patterns.once.other_sessions import OtherSessions
 from acemq.patterns.once.outages import is_connection_lost

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from acemq.codec.opaque import note_for
 from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import BODY, KeyKind
+from acemq.core.claims.idempotency import ClaimRequest, RepeatCheck
 from acemq.core.claims.identity import Claimant
 from acemq.core.claims.keys import KeyFunction, key_forms
-from acemq.core.claims.requests import ClaimRequest, RepeatCheck
 from acemq.core.envelope import inherited_id, message_id_in
 from acemq.core.message import Message
 from acemq.engine.telemetry import text_of

@@ -18,7 +18,7 @@ from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
 from acemq._drivers.sql.errors import is_refused_login
 from acemq._drivers.sql.home_schema import HomeSchema
 from acemq.core import headers as h
-from acemq.core.claims.requests import Lookup
+from acemq.core.claims.idempotency import Lookup
 from acemq.core.envelope import to_millis
 from acemq.core.transport import AmqpProperties, Delivery
 from acemq.stores.held import HELD_TABLE, HeldRow, StoredKey

@@ -22,14 +22,18 @@ from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import LEASED_BODY, KeyKind, doubt_about, plain_notes
 from acemq.core.claims.idempotency import (
     MAX_STORE_CALL_SECONDS,
+    ClaimRequest,
     Fingerprint,
     Idempotency,
     IdempotencyClaim,
+    LateRepeat,
+    RepeatCheck,
+    TooOld,
+    claim_in,
     parks_late_repeats,
 )
 from acemq.core.claims.keys import key_forms, kind_of_key
 from acemq.core.claims.replay_marks import LATE_REPEAT, TOO_OLD, Doubt
-from acemq.core.claims.requests import ClaimRequest, LateRepeat, RepeatCheck, TooOld, claim_in
 from acemq.core.clock import Clock, Timer, sleep
 from acemq.core.headers import DERIVED_FROM
 from acemq.core.lease_standby import LeaseStandby

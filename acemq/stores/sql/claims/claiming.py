@@ -11,9 +11,8 @@ from acemq._drivers.sql.compiled import execute_compiled
 from acemq._drivers.sql.errors import is_duplicate_key
 from acemq.codec.opaque import is_opaque
 from acemq.core.claims.claim_fingerprints import is_conflict, is_note, is_of_same_body
-from acemq.core.claims.idempotency import Fingerprint
+from acemq.core.claims.idempotency import ClaimRequest, Fingerprint, LateRepeat, OnceClaim, RepeatCheck
 from acemq.core.claims.identity import Action, Claimant, Ending, Later, OnceRefusal, Send, action_for, compare
-from acemq.core.claims.requests import ClaimRequest, LateRepeat, OnceClaim, RepeatCheck
 from acemq.core.routes import is_result_of_step
 from acemq.errors import IdempotencyConflictError
 from acemq.stores.sql.claims.statements import CONFIRMED, REFUSED, IdempotencyStatements, Upsert

@@ -23,10 +23,18 @@ from acemq._drivers.sql.upgrades import upgrade_copies
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.checks import check_range
 from acemq.core.claims.arrivals import MAX_WAIT, SENT_NOW, MessageArrival, check_max_wait
-from acemq.core.claims.idempotency import RETENTION, Fingerprint, IdempotencyClaim, RefusalAnswer
+from acemq.core.claims.idempotency import (
+    RETENTION,
+    ClaimRequest,
+    Fingerprint,
+    IdempotencyClaim,
+    LateRepeat,
+    OnceClaim,
+    RefusalAnswer,
+    TooOld,
+)
 from acemq.core.claims.identity import Action, OnceRefusal, action_after_success
 from acemq.core.claims.keys import check_claim_key, forms_of
-from acemq.core.claims.requests import ClaimRequest, LateRepeat, OnceClaim, TooOld
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
 from acemq.stores.sql.claims.claiming import StoredRefusal, try_claim, try_lock
