@@ -5,7 +5,7 @@ import pytest
 import acemq
 from acemq import ConfigurationError, RedisIdempotencyStore, RedisJobStore, RedisPayloadStore, SecurityError, Tls
 from acemq._util.urls import read_query, without_secrets
-from acemq.core.security.url_settings import split_tls
+from acemq.core.security.tls import split_tls
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from acemq.transports import rabbitmq, redis, sql

@@ -14,7 +14,7 @@ from acemq import ConfigurationError, RedisIdempotencyStore, RedisJobStore
 from acemq._drivers.redis import address as redis_address
 from acemq._drivers.sql import address as sql_address
 from acemq._util.urls import read_scheme, without_secrets
-from acemq.core.security.url_settings import TLS_KEYS
+from acemq.core.security.tls import TLS_KEYS
 from acemq.core.transport_registry import transport_for
 from acemq.jobs.stores.registry import backend_of
 from acemq.stores.sql import DbOutboxStore

@@ -16,7 +16,7 @@ import msgspec
 
 from acemq._util.urls import check_host, read_query, read_scheme
 from acemq.core.security import Credentials, Tls
-from acemq.core.security.url_settings import split_tls
+from acemq.core.security.tls import split_tls
 from acemq.errors import ConfigurationError
 
 type Mode = Literal["standalone", "sentinel", "cluster"]

@@ -19,7 +19,7 @@ from acemq._drivers.reads import reuse_read_buffer
 from acemq._drivers.sockets import KEEPALIVE, discard_unsent
 from acemq.core.reasons import no_answer
 from acemq.core.security import Credentials
-from acemq.core.security.handshake import handshake_error
+from acemq.core.security.tls import handshake_error
 from acemq.core.transport import NotConnected
 from acemq.errors import ConfigurationError
 

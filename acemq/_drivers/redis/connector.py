@@ -12,8 +12,7 @@ from acemq._drivers.credentials import Source, as_source
 from acemq._util.aio import in_own_thread, own_lookups
 from acemq.core.security import Credentials, CredentialsSource, Tls
 from acemq.core.security.exposure import warn_if_exposed
-from acemq.core.security.handshake import make_tls_context
-from acemq.core.security.url_settings import tls_of_scheme
+from acemq.core.security.tls import make_tls_context, tls_of_scheme
 from acemq.core.transport import AccessDenied, NotConnected
 from acemq.errors import SecurityError
 

@@ -25,7 +25,7 @@ from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 
 from acemq._util.urls import check_host, option_hint, read_scheme, tls_hint
 from acemq.core.security import Tls
-from acemq.core.security.url_settings import TLS_KEYS, split_tls
+from acemq.core.security.tls import TLS_KEYS, split_tls
 from acemq.errors import ConfigurationError, MissingExtraError
 
 from . import asyncmy_driver, postgresql_drivers

@@ -21,8 +21,7 @@ from acemq._util.urls import parse_number
 from acemq.core.direct_calls import unwatched
 from acemq.core.security import Credentials, CredentialsSource, Tls, check_credentials
 from acemq.core.security.exposure import warn_if_exposed
-from acemq.core.security.handshake import make_tls_context
-from acemq.core.security.url_settings import choose_tls
+from acemq.core.security.tls import choose_tls, make_tls_context
 from acemq.core.transport import NotConnected
 from acemq.errors import AcemqError, ConfigurationError, SecurityError
 

@@ -1,8 +1,16 @@
 """Credentials, TLS and development certificates."""
 
 from acemq.core.security.credentials import Credentials, CredentialsSource, check_answer, check_credentials, redact_user
-from acemq.core.security.development import ALLOW_DEVELOPMENT, DEVELOPMENT, check_presented, is_for_development
-from acemq.core.security.tls import Tls, check_tls, is_loopback, refused_certificate
+from acemq.core.security.tls import (
+    ALLOW_DEVELOPMENT,
+    DEVELOPMENT,
+    Tls,
+    check_presented,
+    check_tls,
+    is_for_development,
+    is_loopback,
+    refused_certificate,
+)
 
 __all__ = [
     "ALLOW_DEVELOPMENT",

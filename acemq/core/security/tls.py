@@ -3,12 +3,16 @@
 No `repr` and no error of this file shows a secret.
 """
 
+import base64
+import binascii
+import os
+import re
 import ssl
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address
-from typing import Literal
+from typing import Any, Literal
 
-from acemq.core.security.development import check_configured, read_file
 from acemq.errors import ConfigurationError, SecurityError
 
 # TLS
@@ -170,3 +174,218 @@ def _why_no_chain(cert_file: str, key_file: str | None, error: OSError | ValueEr
     if key_file is None:
         return f"cert_file={cert_file!r} does not hold a certificate and its key that can be read; is there a key_file?"
     return f"cert_file={cert_file!r} and key_file={key_file!r} do not hold a certificate and its key that can be read"
+
+
+# The TLS context for a driver, and errors for refused certificates.
+
+
+def make_tls_context(tls: Tls, endpoint: str) -> ssl.SSLContext:
+    """Make the TLS context. Reads the certificate files, and blocks meanwhile. The `SecurityError` names the wrong
+    setting."""
+    context = tls.context()
+
+    class Checked(ssl.SSLObject):
+        """Checks the server's certificate for what OpenSSL does not check, before the driver sends anything."""
+
+        def do_handshake(self) -> None:
+            super().do_handshake()
+            try:
+                check_presented(self, endpoint)
+            except SecurityError as error:
+                raise ssl.SSLError(str(error)) from error  # Drivers expect this error from a handshake.
+
+    context.sslobject_class = Checked
+    if tls.server_name is not None:
+        _check_server_name(context, tls.server_name)
+    return context
+
+
+def _check_server_name(context: ssl.SSLContext, name: str) -> None:
+    """Check this name in place of the host's. No driver has an option for it, so it is put in where asyncio passes it
+    on."""
+    wrap: Any = context.wrap_bio
+
+    def wrap_bio(incoming: object, outgoing: object, server_side: bool = False, **options: Any) -> object:
+        return wrap(incoming, outgoing, server_side=server_side, **{**options, "server_hostname": name})
+
+    setattr(context, "wrap_bio", wrap_bio)  # noqa: B010 - a checker knows it as a method, which is not to be replaced
+
+
+def handshake_error(endpoint: str, error: BaseException) -> SecurityError | None:
+    """Return an error if the server's certificate or TLS version was refused; `None` for every other error."""
+    for each in _causes(error):
+        if isinstance(each, SecurityError):
+            return each
+        if isinstance(each, ssl.SSLCertVerificationError):
+            return refused_certificate(endpoint, each)
+    text = str(error)
+    if "TLSV1_ALERT_PROTOCOL_VERSION" in text or "UNSUPPORTED_PROTOCOL" in text:
+        return SecurityError(
+            f"{endpoint} offers no TLS version that is allowed here. Enable TLS 1.3 on it", setting="tls"
+        )
+    if "certificate verify failed" in text:  # libpq writes this text
+        return SecurityError(
+            f"the certificate of {endpoint} is refused: it is not trusted, or has expired. {AUTHORITY_ADVICE}",
+            setting="ca_file",
+        )
+    if "does not match host name" in text:
+        return SecurityError(
+            f"the certificate of {endpoint} is refused: it has another name. Connect to it by the name that it has",
+            setting="server_name",
+        )
+    return None
+
+
+def _causes(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield the error, the driver's own error, and their causes."""
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        yield error
+        error = getattr(error, "orig", None) or error.__cause__
+
+
+# Development certificates, whose key is public: acemq refuses them outside of development.
+
+
+DEVELOPMENT = "acemq development only"
+"""Organisation in development certificates, whose key is public."""
+ALLOW_DEVELOPMENT = "ACEMQ_ALLOW_DEVELOPMENT_CERTIFICATES"
+"""Environment variable that allows development certificates if it is 1."""
+
+
+def read_file(setting: str, path: str) -> bytes:
+    try:
+        with open(path, "rb") as file:
+            return file.read()
+    except OSError as error:
+        raise SecurityError(f"{setting}={path!r} cannot be read: {error.strerror or error}", setting=setting) from error
+
+
+def check_configured(setting: str, path: str) -> None:
+    if any(map(is_for_development, _certificates(read_file(setting, path)))):
+        refuse_development(f"{setting}={path!r}", setting)
+
+
+def check_presented(connection: ssl.SSLObject | ssl.SSLSocket, endpoint: str) -> None:
+    """Refuse a server that shows a development certificate anywhere in its chain, verified or not."""
+    if any(map(is_for_development, connection.get_unverified_chain())):
+        refuse_development(f"the server at {endpoint}", "tls")
+
+
+def refuse_development(who: str, setting: str) -> None:
+    if os.environ.get(ALLOW_DEVELOPMENT) != "1":
+        raise SecurityError(
+            f"{who} has a certificate of the organisation {DEVELOPMENT!r}, whose key is no secret; get a real one, or "
+            f"set {ALLOW_DEVELOPMENT}=1 on a developer's machine",
+            setting=setting,
+        )
+
+
+def is_for_development(certificate: bytes) -> bool:
+    """Whether a certificate in DER names the organisation. As its issuer counts too, since that key is as public."""
+    return any(DEVELOPMENT.encode(encoding) in certificate for encoding in ("utf-8", "utf-16-be", "utf-32-be"))
+
+
+_PEM = re.compile(rb"-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----(.+?)-----END", re.DOTALL)
+
+
+def _certificates(pem: bytes) -> Iterator[bytes]:
+    for found in _PEM.finditer(pem):
+        try:
+            yield base64.b64decode(found[1])
+        except binascii.Error:  # OpenSSL says so, naming the file
+            continue
+
+
+# TLS settings in the query of a URL. Every transport and store reads them here.
+
+
+_SPELLINGS = {
+    "ca_file": ("ssl_ca_certs", "cacertfile", "cafile"),
+    "cert_file": ("ssl_certfile", "certfile"),
+    "key_file": ("ssl_keyfile", "keyfile"),
+    "key_password": ("ssl_password",),
+    "server_name": ("server_name_indication",),
+    "minimum": ("ssl_min_version",),
+    "verify": ("ssl_cert_reqs", "verify", "no_verify_ssl"),
+    "check_name": ("ssl_check_hostname",),
+}
+"""The keys of redis-py, RabbitMQ and aio-pika for each setting."""
+_FIELDS = ("ca_file", "cert_file", "key_file", "key_password", "server_name", "minimum")
+OWN_TLS_KEYS = tuple(f"tls_{setting}" for setting in (*_FIELDS, "verify"))
+TLS_KEYS = {key: key.removeprefix("tls_") for key in OWN_TLS_KEYS} | {
+    key: setting for setting, keys in _SPELLINGS.items() for key in keys
+}
+"""Each key of a query, and its setting."""
+
+_SWITCH = {"true": True, "false": False, "1": True, "0": False, "yes": True, "no": False}
+_DEMANDS = {"required": True, "optional": True, "none": False}
+"""For a client, OpenSSL treats `optional` as `required`."""
+_WORDS: dict[str, Mapping[str, object]] = {
+    "tls_verify": _SWITCH,
+    "tls_minimum": {"1.2": "1.2", "1.3": "1.3"},
+    "ssl_min_version": {"771": "1.2", "772": "1.3"},
+    "ssl_cert_reqs": _DEMANDS | {f"cert_{word}": value for word, value in _DEMANDS.items()},
+    "ssl_check_hostname": _SWITCH,
+    "verify": {"verify_peer": True, "verify_none": False},
+    "no_verify_ssl": {"0": True, "1": False},
+}
+"""The values of the keys that take no free text."""
+
+
+def split_tls(query: Mapping[str, str], *, leave: Collection[str] = ()) -> tuple[Tls | None, dict[str, str]]:
+    """Return the TLS settings of a query, if it has any, and its other keys. `leave`: keys that a driver reads."""
+    settings: dict[str, Any] = {}
+    others: dict[str, str] = {}
+    for key, text in query.items():
+        if key not in TLS_KEYS or key in leave:
+            others[key] = text
+        elif settings.setdefault(setting := TLS_KEYS[key], value := _parse(key, text)) != value:
+            raise SecurityError(f"{key} contradicts another key of the URL; leave one of them out", setting=setting)
+    return _make_tls(settings) if settings else None, others
+
+
+def _parse(key: str, text: str) -> object:
+    if not text:
+        raise SecurityError(f"{key} in the URL is empty. Is the variable set that it comes from?", setting="tls")
+    if key not in _WORDS:
+        return text
+    if text.lower() not in _WORDS[key]:
+        raise SecurityError(f"{key}={text!r} in the URL must be one of {', '.join(_WORDS[key])}", setting="tls")
+    return _WORDS[key][text.lower()]
+
+
+def _make_tls(settings: dict[str, Any]) -> Tls:
+    is_verified = settings.pop("verify", True)
+    checks_name = settings.pop("check_name", True)
+    if is_verified and (not checks_name or settings.get("server_name") == "disable"):
+        raise SecurityError(
+            "acemq checks no certificate without its name. In place of turning that check off, write the name in the "
+            "certificate as tls_server_name=… in the URL",
+            setting="server_name",
+        )
+    return Tls(**settings) if is_verified else without_verification(Tls(**settings))
+
+
+def choose_tls(in_url: Tls | None, given: Tls | None) -> Tls | None:
+    """Return the settings that apply. `tls=` may add to those of the URL, and is refused if it differs from one."""
+    if given is None:
+        return in_url
+    check_tls(given)
+    if in_url is not None:
+        named = [name for name in _FIELDS if getattr(in_url, name) != getattr(Tls(), name)]
+        differing = [name for name in named if getattr(in_url, name) != str(getattr(given, name))]
+        if differing or in_url.is_verified != given.is_verified:
+            what = differing[0] if differing else "whether the certificate is checked"
+            raise SecurityError(f"the URL and tls= disagree on {what}; leave one of them out", setting="tls")
+    return given
+
+
+def tls_of_scheme(in_url: Tls | None, given: Tls | None, *, is_encrypted: bool, scheme: str) -> Tls | None:
+    """Choose as `choose_tls` does, for a URL whose scheme decides on encryption. `scheme` is the one that encrypts."""
+    tls = choose_tls(in_url, given)
+    if tls is not None and not is_encrypted:
+        what = "a setting for TLS in the URL" if given is None else "tls="
+        raise SecurityError(f"{what} needs {scheme}://; this URL is plain text", setting="tls")
+    return tls or Tls() if is_encrypted else None

@@ -13,7 +13,7 @@ from acemq._util.inspection import implements
 from acemq._util.urls import read_query, without_secrets
 from acemq.core.clock import Duration, check_duration
 from acemq.core.security import is_loopback
-from acemq.core.security.url_settings import split_tls
+from acemq.core.security.tls import split_tls
 from acemq.core.topology import Finding, Topology
 from acemq.core.transport import Capabilities, FindsRisks, SchemaMissing, ServerTooOld
 from acemq.core.transport_registry import TRANSPORTS

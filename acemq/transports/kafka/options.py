@@ -13,7 +13,7 @@ from acemq._util.urls import check_host, is_number, parse_number, read_query, re
 from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.core.retry import Backoff
 from acemq.core.security import Credentials, CredentialsSource, Tls
-from acemq.core.security.url_settings import split_tls, tls_of_scheme
+from acemq.core.security.tls import split_tls, tls_of_scheme
 from acemq.core.transport import TransportState
 from acemq.errors import ConfigurationError, SecurityError
 from acemq.transports.base.options import (

@@ -18,7 +18,7 @@ from acemq._util.aio import mark_as_read, run_in_own_thread, shielded
 from acemq._util.urls import check_host, is_number, option_hint, read_query
 from acemq.core.clock import Clock
 from acemq.core.security import Credentials, CredentialsSource, Tls, check_presented
-from acemq.core.security.url_settings import split_tls, tls_of_scheme
+from acemq.core.security.tls import split_tls, tls_of_scheme
 from acemq.errors import ConfigurationError
 
 # Reads the URL of a broker.

@@ -36,7 +36,7 @@ from acemq._drivers.sql.statements import Statements, TableNames
 from acemq._drivers.sql.watch.engines import watch_of
 from acemq._util.aio import shielded
 from acemq.core.clock import SYSTEM
-from acemq.core.security.handshake import handshake_error
+from acemq.core.security.tls import handshake_error
 from acemq.core.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 from acemq.errors import AcemqError, ConfigurationError
 

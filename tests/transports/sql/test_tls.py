@@ -13,7 +13,7 @@ import trustme
 
 import acemq
 from acemq import AceMQ, Credentials, Message, SecurityError, Tls, Topology
-from acemq.core.security import development
+from acemq.core.security import tls as development
 from acemq.errors import ConnectionFailedError
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore

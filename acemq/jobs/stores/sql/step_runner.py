@@ -21,7 +21,7 @@ from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
 from acemq._util.aio import run_in_driver_loop
 from acemq._util.checks import check_switch
 from acemq.core.clock import SYSTEM, Clock
-from acemq.core.security.handshake import handshake_error
+from acemq.core.security.tls import handshake_error
 from acemq.errors import AcemqError, JobRefusedError, SchemaMissingError, StoreUnavailableError, WrongDatabaseError
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.sql import followups, schema
