@@ -8,7 +8,7 @@ from acemq._util.inspection import implements
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.app.parts import AppOutput, Input
 from acemq.core.topology import Exchange, Queue, Topology, lane_queues_of
-from acemq.core.topology.topic_names import TopicNames
+from acemq.core.topology.needs import TopicNames
 from acemq.core.transport import NamesTopics
 from acemq.core.transport_registry import is_url_of, transport_for
 from acemq.errors import AcemqError

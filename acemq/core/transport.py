@@ -15,8 +15,7 @@ import msgspec
 from acemq.core.headers import Headers
 from acemq.core.topology import Binding, Queue, Topology  # `apply` returns findings
 from acemq.core.topology import Finding as Finding
-from acemq.core.topology.needs import Needs
-from acemq.core.topology.topic_names import TopicNames
+from acemq.core.topology.needs import Needs, TopicNames
 from acemq.errors import AcemqError, CapabilityError
 
 FOREVER = timedelta.max

@@ -19,7 +19,7 @@ from acemq.core.topology import (
     may_be_quorum,
     with_own_helper_queues,
 )
-from acemq.core.topology.calls import queue_call
+from acemq.core.topology.objects import queue_call
 from acemq.core.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 from acemq.errors import CapabilityError
 

@@ -7,7 +7,7 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from acemq.core.topology import Binding, Exchange, Queue, Topology
-from acemq.core.topology.topic_names import TopicNames
+from acemq.core.topology.needs import TopicNames
 from acemq.core.topology.topology import LIBRARY_TOPOLOGY
 from acemq.errors import CapabilityError, TopologyError
 

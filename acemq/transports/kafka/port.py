@@ -9,8 +9,7 @@ from msgspec.structs import replace
 
 from acemq._util.murmur import murmur2
 from acemq.core.topology import SCHEDULE_QUEUE, Binding, Topology
-from acemq.core.topology.needs import Needs
-from acemq.core.topology.topic_names import TopicNames
+from acemq.core.topology.needs import Needs, TopicNames
 from acemq.core.transport import (
     ApplyMode,
     Capabilities,

@@ -17,8 +17,7 @@ from acemq.core.topology import (
     may_be_quorum,
     problem_text,
 )
-from acemq.core.topology.calls import queue_call
-from acemq.core.topology.objects import Queue
+from acemq.core.topology.objects import Queue, queue_call
 from acemq.core.transport import QueueUnavailable, TransportError
 from acemq.errors import DriftError, TopologyError
 
