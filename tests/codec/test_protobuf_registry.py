@@ -19,7 +19,7 @@ from acemq import (
     one_of,
 )
 from acemq.codec import Reader
-from acemq.codec.protobuf_places import names_by_place
+from acemq.codec.protobuf import names_by_place
 from acemq.testing import MessageHarness
 from tests.codec.shop_messages import shop_file
 

@@ -11,8 +11,7 @@ from acemq.codec.avro.schema import AvroSchema, definition_in
 from acemq.codec.class_parts import MAX_CACHED_CLASSES
 from acemq.codec.foreign_classes import without_refused_value
 from acemq.codec.formats import UNREADABLE, class_hint, media_type
-from acemq.codec.registry_calls import RegistryCalls
-from acemq.codec.schemas import FRAME_BYTES, SchemaLookup, check_registration, frame_of, schema_id_of
+from acemq.codec.schemas import FRAME_BYTES, RegistryCalls, SchemaLookup, check_registration, frame_of, schema_id_of
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, DecodeError, EncodeError
 

@@ -19,8 +19,7 @@ from acemq.codec.changes import CONVERSION_ADVICE, Change, find_changes, warn_of
 from acemq.codec.class_parts import is_model, is_record
 from acemq.codec.defaults import candidates_of
 from acemq.codec.foreign_classes import writing_paths
-from acemq.codec.loose_places import are_alike, places_for, restored
-from acemq.codec.loose_texts import with_texts
+from acemq.codec.loose_places import are_alike, places_for, restored, with_texts
 from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp

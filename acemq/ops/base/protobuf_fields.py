@@ -5,8 +5,7 @@ from importlib import import_module
 from typing import Any
 
 from acemq.codec import Codecs
-from acemq.codec.protobuf import ProtobufCodec
-from acemq.codec.protobuf_places import split_place
+from acemq.codec.protobuf import ProtobufCodec, split_place
 
 MAX_DEPTH = 100
 """Protobuf itself reads no deeper."""
