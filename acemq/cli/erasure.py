@@ -15,7 +15,7 @@ from acemq.cli.options import By, Yes
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.overview import check_any_source
 from acemq.cli.sources import SourcesAccess
-lazy from acemq.ops.attention.progress import listed
+lazy from acemq.ops.attention.broker import listed
 lazy from acemq.ops.erasure import STORED_PAYLOADS, Erasure, Holding
 
 commands = typer.Typer()

@@ -126,7 +126,7 @@ def acemq_url(shop):
 
 
 async def test_a_skip_that_waits_for_room_stays_listed_and_can_be_repeated(shop, run, caplog, monkeypatch):
-    for module in ("acemq.cli.control", "acemq.ops.attention.progress"):
+    for module in ("acemq.cli.control", "acemq.ops.attention.broker"):
         monkeypatch.setattr(f"{module}.LATE_AFTER", timedelta(seconds=-1))
     shop.app.declare(Topology().queue("failed"))
     shop.app.outbox()

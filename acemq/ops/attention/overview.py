@@ -1,31 +1,32 @@
 """Reads the attention list from all sources."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from functools import partial
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from acemq.control.messages import ProcessStatus
 from acemq.core.clock import Duration, check_duration
+from acemq.core.topology import SCHEDULE_QUEUE
+from acemq.engine.connection.health import NO_SCHEDULER_TEXT, HealthPart
 from acemq.jobs import Jobs
+from acemq.jobs.jobs import declared_queues
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.entries import Entry, Findings, NextStep, Overview, by_urgency
-from acemq.ops.attention.health import unhealthy_entries
 from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.outbox import outbox_findings
 from acemq.ops.attention.schedules import ScheduleCheck, schedule_findings
-from acemq.ops.attention.services import joined_overview
-from acemq.ops.base.sources import (
-    SOURCE_LIMIT,
-    SourceName,
-    Sources,
-    SourceStatus,
-    read_each,
-    read_outboxes,
-)
+from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, SourceStatus, read_each, read_outboxes
+from acemq.ops.base.wording import quoted
+from acemq.ops.explain.receivers import Receivers
+from acemq.ops.jobs.jobs import address_of
 from acemq.ops.processes.broker_survey import read_broker
+from acemq.patterns.outbox.outages import BROKER_TEXT
+from acemq.stores.outbox_names import full_outbox_name
 
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 
@@ -127,3 +128,124 @@ def _answer(
     name = status.name
     silence = Entry(name, "no answer", name, f"{name}: {status.detail}", NextStep(_CHECKS[name], (), options))
     return _SourceAnswer(status, Findings((silence,)))
+
+
+# Joins the attention lists of several services. No I/O.
+
+
+def joined_overview(services: Sequence[Sources], overviews: Sequence[Overview]) -> Overview:
+    """The first service is the one that was asked."""
+    found = {sources.service: overview for sources, overview in zip(services, overviews, strict=True)}
+    entries = [replace(entry, service=name) for name, each in found.items() for entry in each.entries]
+    return Overview(
+        entries=by_urgency(_each_once(entries, services)),
+        sources=tuple(replace(status, service=name) for name, each in found.items() for status in each.sources),
+        notes=_named({name: each.notes for name, each in found.items()}),
+        broker=overviews[0].broker,
+        holds=_named({name: each.holds for name, each in found.items()}),
+    )
+
+
+def _each_once(entries: Sequence[Entry], services: Sequence[Sources]) -> Iterator[Entry]:
+    """All services on a broker hear the same processes, and some share a store.
+
+    A trouble goes to the service that handles its queue, or else to the first one that has found it.
+    """
+    receivers = Receivers(services, ())
+    by_name = {each.service: each for each in services}
+    troubles = [_trouble_of(each, by_name[each.service]) for each in entries]
+    finders = defaultdict[object, list[str | None]](list)
+    for entry, trouble in zip(entries, troubles, strict=True):
+        finders[trouble].append(entry.service)
+    for entry, trouble in zip(entries, troubles, strict=True):
+        owners = [each for each in _owners_of(entry, services, receivers) if each in finders[trouble]]
+        if entry.service in (owners or finders[trouble][:1]):
+            yield entry
+
+
+def _trouble_of(entry: Entry, service: Sources) -> object:
+    """Each service keeps its own silence. The numbers in a detail may change between two readings."""
+    if entry.what == "no answer":
+        return entry.what, entry.service
+    return _place_of(entry.source, service), entry.what, entry.subject or entry.detail
+
+
+def _place_of(source: SourceName, service: Sources) -> object:
+    """Return a value that is equal for the services that share this source."""
+    match source:
+        case "broker":
+            return source
+        case "job store":
+            all_jobs = (service.jobs, *(each for each, _ in service.further_jobs))
+            return tuple(address_of(each.store) or id(each.store) for each in all_jobs if each is not None)
+        case "outbox":
+            outboxes = (service.outbox, *service.further_outboxes)
+            return tuple(full_outbox_name(each) if hasattr(each, "location") else id(each) for each in outboxes)
+
+
+def _owners_of(entry: Entry, services: Sequence[Sources], receivers: Receivers) -> list[str | None]:
+    """Any service can act on a store that it shares, but only its own workers can run its jobs."""
+    if entry.source == "broker":
+        return receivers.owners_of(entry.subject)
+    if entry.what == "unserved":
+        return [each.service for each in services if each.jobs and entry.subject in declared_queues(each.jobs)]
+    return []
+
+
+def _named(sentences: Mapping[str | None, Sequence[str]]) -> tuple[str, ...]:
+    """Name the service in each sentence that does not hold for all."""
+    named = (
+        text if all(text in each for each in sentences.values()) else f"Service {name}: {text}"
+        for name, texts in sentences.items()
+        for text in texts
+    )
+    return tuple(dict.fromkeys(named))
+
+
+# Entries about the health of processes: what no other entry says, and once for all processes that report it.
+
+
+def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry]) -> Iterator[Entry]:
+    """`others`: the rest of the list. So a trouble of a store that was not read is still named here."""
+    found: dict[tuple[str, str], list[tuple[str, str]]] = {}
+    for answer in answers:
+        for part in answer.health or ():
+            if part.status != "up" and (news := _news_in(part, answer, others)) is not None:
+                found.setdefault((part.name, part.status), []).append((str(answer.process), news))
+    for (name, status), ((process, news), *more) in found.items():
+        who = f"{process} and {len(more):,} more" if more else process
+        detail = f"{who}: {quoted(name)} is {status}: {quoted(news)}"
+        yield Entry("broker", "unhealthy", process, detail, NextStep("consumers ls"), quoted_error=quoted(news))
+
+
+def _news_in(part: HealthPart, answer: ProcessStatus, others: Sequence[Entry]) -> str | None:
+    halts = tuple(f"partition {halt.partition} of {halt.name!r} is halted" for halt in answer.halts)
+    if part.detail.startswith((*halts, *(stop.headline for stop in answer.stopped_readers))):
+        return None
+    if part.detail.startswith(NO_SCHEDULER_TEXT) and any(each.subject == SCHEDULE_QUEUE for each in others):
+        return None
+    if any(f"of {held.name!r} is held since" in part.detail for held in answer.held_keys):
+        return None
+    relays = (f"outbox {each.subject}" for each in others if each.source == "outbox")
+    if part.status == "degraded" and part.name.partition(" (")[0] in relays:  # its records are retired or late
+        return part.detail if BROKER_TEXT in part.detail else None
+    if not part.detail.startswith("jobs."):
+        return part.detail
+    # A `Jobs` sums up its problems in one part. Its dead jobs come last, and are none of them.
+    told = tuple(beginning for each in others if each.source == "job store" for beginning in _as_problem_of_jobs(each))
+    problems = part.detail.partition("; jobs.dead: ")[0].split("; ")
+    return "; ".join(each for each in problems if not each.startswith(told)) or None
+
+
+def _as_problem_of_jobs(entry: Entry) -> tuple[str, ...]:
+    """Return how the health of a `Jobs` begins to say the same."""
+    match entry.what:
+        case "paused" | "late" | "unserved":
+            return f"jobs.queue {entry.subject}: ", f"jobs.lag {entry.subject}: "
+        case "breaker open":
+            return (f"jobs.breaker {entry.subject}: ",)
+        case "schedule unserved":
+            waits = f"{entry.subject}: an occurrence has waited "
+            return f"jobs.schedules: {waits}", waits
+        case _:
+            return ()

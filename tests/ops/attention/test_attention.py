@@ -11,8 +11,7 @@ from acemq.engine.connection import runtime_of
 from acemq.jobs import Scope
 from acemq.jobs.values import Heartbeat, WorkerRecord
 from acemq.ops.attention import jobs as job_entries
-from acemq.ops.attention.health import unhealthy_entries
-from acemq.ops.attention.overview import read_overview
+from acemq.ops.attention.overview import read_overview, unhealthy_entries
 from acemq.ops.base.sources import Sources
 from acemq.ops.explain import explain
 from acemq.ops.processes.control import read_processes
