@@ -1,11 +1,11 @@
 """What has happened to an id, as far as rows prove it: a tree of the work that it has caused, and the single events.
 
-`search.py` leads the search through the services, and `service_search.py` asks the sources of one. `outbox.py`,
-`broker.py` and `held.py` give rows of messages, `claims.py` the records of `once`, `jobs.py` the jobs,
-and `corrections.py` the acts of the audit.
+`search.py` leads the search through the services, and `search.py` asks the sources of one. `outbox.py`,
+`broker.py` and `broker.py` give rows of messages, `claims.py` the records of `once`, `jobs.py` the jobs,
+and `outbox.py` the acts of the audit.
 
 `answers.py` decides the rest without I/O: `sent_messages.py` finds the queues that each message reaches, `outcomes.py`
-how it has ended in each, `tree.py` joins the parts, and `missing_parts.py` says why there may be more.
+how it has ended in each, `tree.py` joins the parts, and `answers.py` says why there may be more.
 """
 
 lazy from acemq.ops.explain.history import Explanation as Explanation

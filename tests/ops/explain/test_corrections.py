@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from acemq.jobs import Actor
 from acemq.ops.corrections import correct_dead_letter
 from acemq.ops.explain import explain
-from acemq.ops.explain.headings import heading_of
+from acemq.ops.explain.answers import heading_of
 from acemq.ops.explain.parts import PartOutcome, TreePart
 from acemq.ops.processes.control import resume_partition
 from tests.deck.conftest import one_process as one_process

@@ -4,7 +4,7 @@ import pytest
 
 from acemq import FatalError, RetryPolicy, Topology, UnitOfWork
 from acemq.jobs import JobContext
-from acemq.ops.explain.missing_parts import BATCH_SENDS_TEXT, JOB_SENDS_TEXT, NO_BEGINNING_TEXT
+from acemq.ops.explain.answers import BATCH_SENDS_TEXT, JOB_SENDS_TEXT, NO_BEGINNING_TEXT
 from tests.ops.explain.order_shop import Order, OrderShop, outline, part_named, tree_of_order
 from tests.support.tiers import full_after
 from tests.support.waiting import NEVER, until

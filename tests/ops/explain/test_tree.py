@@ -20,9 +20,8 @@ from acemq import (
 )
 from acemq.jobs import JobContext
 from acemq.ops.base.sources import Sources
-from acemq.ops.explain import explain, outbox_search
-from acemq.ops.explain.headings import heading_of
-from acemq.ops.explain.missing_parts import NO_BEGINNING_TEXT
+from acemq.ops.explain import explain, outbox
+from acemq.ops.explain.answers import NO_BEGINNING_TEXT, heading_of
 from acemq.ops.explain.parts import all_parts
 from acemq.stores import OutboxRecord
 from acemq.stores.memory import MemoryOutboxStore
@@ -290,7 +289,7 @@ async def add(service, id, key=None, **fields):
 @on_each_database
 @pytest.mark.parametrize("id", ['o"1', "o\\1", "ö%_'1 :x"])
 async def test_a_chain_is_followed_through_all_windows_and_no_similar_id_is_taken(service, monkeypatch, id):
-    monkeypatch.setattr(outbox_search, "WINDOW_RECORDS", 2)
+    monkeypatch.setattr(outbox, "WINDOW_RECORDS", 2)
     await service.app.create_tables()
     await add(service, "older", key=id)
     await add(service, id, correlation_id="whole")
@@ -314,7 +313,7 @@ async def test_a_chain_is_followed_through_all_windows_and_no_similar_id_is_take
 async def test_a_search_that_is_cut_short_keeps_the_nearest_records_and_says_so(
     service, monkeypatch, id, reach, found, note
 ):
-    monkeypatch.setattr(outbox_search, "WINDOW_RECORDS", 2)
+    monkeypatch.setattr(outbox, "WINDOW_RECORDS", 2)
     await service.app.create_tables()
     for number in range(1, 5):
         await add(service, f"m-{number}", correlation_id="all", causation_id=f"m-{number - 1}")
