@@ -1,5 +1,7 @@
 """Cancelling, requeueing and purging the jobs of a filter. The store audits each change."""
 
+import asyncio
+import re
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
@@ -16,7 +18,7 @@ from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, cancelled_among, spread, with_filter
 from acemq.jobs.admin.readers import ALL, check_filter, read_page
-from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.jobs.jobs import opened_store, runtime_of, tasks_of
 from acemq.jobs.limits import check_ids, optional_span
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.sagas import HALF_DONE_FAULT
@@ -24,9 +26,9 @@ from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import Cursor, Requeue
 from acemq.ops.base.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.base.mentions import PayloadReader
 from acemq.ops.jobs.job_search import with_plain_arguments
 from acemq.ops.jobs.jobs import list_jobs
-from acemq.ops.jobs.references import ids_referred_to
 
 type JobVerb = Literal["cancel", "requeue", "purge"]
 
@@ -263,3 +265,30 @@ async def _ticked(
 
 def _position(job: JobRecord) -> tuple[datetime, str]:
     return job.finished_at or job.created_at, job.id
+
+
+# Finds the jobs whose ends or results unfinished jobs may still ask for, so that a deletion can spare them.
+
+
+_JOBS_PER_CALL = 50
+_JOB_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+
+
+async def ids_referred_to(jobs: Jobs, call_seconds: float | None) -> set[str]:
+    """Return the ids in the dependencies, arguments and steps of all unfinished jobs.
+
+    A workflow records the ids of its children as plain text, so these are found without its codec.
+    """
+    store = await asyncio.wait_for(opened_store(jobs), call_seconds)
+    payloads = PayloadReader(runtime_of(jobs).codecs)
+    ids = set[str]()
+    after = None
+    while True:
+        page = await asyncio.wait_for(store.page(Place.ACTIVE, JobFilter(), after, _JOBS_PER_CALL), call_seconds)
+        for job in page.rows:
+            steps = await asyncio.wait_for(store.steps(job.id), call_seconds)
+            values = [await payloads.read_stored(each.payload, each.content_type) for each in steps.values()]
+            values.append(await payloads.read_stored(job.payload, job.content_type))
+            ids.update(job.after, _JOB_ID.findall(repr(values)))
+        if (after := page.next) is None:
+            return ids
