@@ -21,8 +21,7 @@ from acemq.errors import AcemqError, AuthenticationError, ClosedError, Connectio
 from acemq.jobs.values.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops.base.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
-from acemq.ops.messages.depths import DepthReader
-from acemq.ops.messages.queues import MAX_QUEUES, consumed_queues, queues_named, topic_readers
+from acemq.ops.messages.queues import MAX_QUEUES, DepthReader, consumed_queues, queues_named, topic_readers
 from acemq.ops.processes.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.processes.held_keys import HeldKeys, read_held_keys
 from acemq.ops.processes.queue_activity import consumers_by_queue
