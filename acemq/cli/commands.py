@@ -37,9 +37,8 @@ lazy from acemq.ops.messages import looks, queues, replays
 lazy from acemq.ops.messages.dead_letters import force_warning
 lazy from acemq.ops.messages.replays import ReplayRequest
 lazy from acemq.ops.setup import doctor as doctors
-lazy from acemq.ops.setup.apply_outcome import outcome_between
-lazy from acemq.ops.setup.capabilities import table_row
-lazy from acemq.ops.setup.needs import plan_with_needs
+lazy from acemq.ops.setup.doctor import table_row
+lazy from acemq.ops.setup.topology import outcome_between, plan_with_needs
 lazy from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 
 app = typer.Typer(

@@ -13,7 +13,7 @@ from acemq.cli.finder import operator
 from acemq.cli.logs import printable
 from acemq.cli.options import By, Yes, duration
 from acemq.engine.connection import UNBIND_TIMEOUT, unbinding
-lazy from acemq.ops.setup import bindings
+lazy from acemq.ops.setup import topology
 
 commands = typer.Typer()
 
@@ -62,7 +62,7 @@ def remove_binding(
     )
     confirm(f"Remove {name}{', although the queue may miss messages' if force else ''}?", yes=yes)
     began = time.monotonic()
-    has_existed = broker.run_audited(lambda mq, jobs: bindings.unbind(mq, request, described, by=actor, jobs=jobs))
+    has_existed = broker.run_audited(lambda mq, jobs: topology.unbind(mq, request, described, by=actor, jobs=jobs))
     took = timedelta(seconds=time.monotonic() - began)
     output.json_result(int(has_existed is not False), skipped={}, took=took, existed=has_existed)
     if has_existed is False:

@@ -2,17 +2,19 @@
 
 import asyncio
 import os
-from collections.abc import Iterable
-from contextlib import nullcontext
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import nullcontext, suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any, Literal, Protocol, cast
 
 import msgspec
+import sqlalchemy as sa
 from sqlalchemy import MetaData
+from sqlalchemy.exc import SQLAlchemyError
 
 from acemq._drivers.sql.address import endpoint_of
-from acemq._drivers.sql.database import drop_idle, run_transaction
+from acemq._drivers.sql.database import Work, drop_idle, run_transaction
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE
 from acemq.app import App, program_of
@@ -20,11 +22,10 @@ from acemq.app.tables import add_tables, message_tables
 from acemq.core.clock import Duration, check_duration
 from acemq.core.transport import SchemaMissing
 from acemq.core.transport_registry import transport_for
-from acemq.errors import SchemaMissingError, TopologyError
+from acemq.errors import AcemqError, SchemaMissingError, TopologyError
 from acemq.jobs import Jobs
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.ops.setup.databases import reaching
-from acemq.ops.setup.sequences import sequences_behind
 from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 from acemq.stores.sql.held import DbHeldStore
 
@@ -174,3 +175,48 @@ def _table_of(owner: TableOwner) -> str:
 
 def _message_tables(transport: Any) -> TableOwner:
     return cast("TableOwner", transport.message_tables)
+
+
+# Finds the sequences of PostgreSQL that are behind their tables, as after a move by logical replication.
+#
+# That copies rows, but no sequences. New rows then get lower numbers than waiting ones, and so pass them.
+
+
+_SEQUENCES = sa.text(
+    "SELECT attname::text, sequence "
+    "FROM pg_attribute, pg_get_serial_sequence(attrelid::regclass::text, attname::text) AS sequence "
+    "WHERE attrelid = to_regclass(:table) AND attnum > 0 AND NOT attisdropped "
+    "AND has_sequence_privilege(sequence, 'SELECT') AND has_table_privilege(attrelid, 'SELECT')"
+)
+
+
+async def sequences_behind(read: Callable[[Work[list[str]]], Awaitable[list[str]]], tables: Sequence[sa.Table]) -> str:
+    """Return a sentence with the statements that move them on. It is empty if none is behind, or may be read.
+
+    `read` runs a function on a connection of the owner of the tables.
+    """
+    repairs: list[str] = []
+    with suppress(SQLAlchemyError, AcemqError, OSError):
+        repairs = await read(partial(_repairs_of, tables))
+    if not repairs:
+        return ""
+    return (
+        "a sequence is behind its table, as after a move by logical replication, so new rows can pass waiting ones. "
+        f"Stop all writers, and run: {' '.join(repairs)}"
+    )
+
+
+def _repairs_of(tables: Sequence[sa.Table], connection: sa.Connection) -> list[str]:
+    quoting = connection.dialect.identifier_preparer
+    repairs: list[str] = []
+    for table in tables:
+        name = quoting.format_table(table)
+        for column, sequence in connection.execute(_SEQUENCES, {"table": name}).all():
+            highest = f"SELECT max({quoting.quote(column)}) FROM {name}"
+            # The table is read first, so a row that is inserted meanwhile gives no false alarm.
+            used = connection.exec_driver_sql(highest).scalar()
+            following = connection.exec_driver_sql(f"SELECT last_value + is_called::int FROM {sequence}").scalar_one()
+            if used is not None and used >= following:
+                literal = sequence.replace("'", "''")
+                repairs.append(f"SELECT setval('{literal}', ({highest}));")
+    return repairs
