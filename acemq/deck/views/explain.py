@@ -8,7 +8,7 @@ from starlette.responses import Response
 
 from acemq.deck.addresses import address
 from acemq.deck.charts import TimeAxis
-from acemq.deck.repairs import Repairs, page_of
+from acemq.deck.next_steps import Repairs, page_of
 from acemq.deck.responses import redirect
 from acemq.deck.visibility import visible_to
 from acemq.deck.visit import Visit
