@@ -9,8 +9,7 @@ from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.deck.acts.bulk import REASONS, BulkAct
-from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct, check_words, request_id_of
+from acemq.deck.acts.single import ActForm, FormInput, PresentValue, SingleAct, check_words, request_id_of
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
 from acemq.deck.formats import as_json, cut

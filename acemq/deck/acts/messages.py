@@ -11,8 +11,7 @@ from starlette.responses import Response
 
 from acemq.core.envelope import replayed_at
 from acemq.deck.acts.bulk import FORCE, BulkAct
-from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.acts.single import ActForm, FormInput, PresentValue, SingleAct
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FormFields, WrongField, blaming
 from acemq.deck.formats import cut, cut_error, sentence

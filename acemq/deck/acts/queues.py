@@ -2,8 +2,7 @@
 
 from starlette.responses import Response
 
-from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.acts.single import ActForm, FormInput, PresentValue, SingleAct
 from acemq.deck.addresses import address
 from acemq.deck.fields import WrongField, blaming
 from acemq.deck.visit import Visit

@@ -3,14 +3,14 @@
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from hashlib import blake2b
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import msgspec
+from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.control.messages import HaltStatus
 from acemq.deck.access import Role
-from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.addresses import with_query
 from acemq.deck.fields import FormFields, WrongField
 from acemq.deck.problems import Trouble, trouble_of
@@ -105,3 +105,29 @@ async def carry_out(act: SingleAct, visit: Visit) -> Response:
 def check_words(visit: Visit, words: str) -> None:
     if (visit.fields.text("confirm") or "").split() != words.split():
         raise WrongField("confirm", "These are not the words that confirm it. Nothing was changed.")
+
+
+# Keeps a form from overwriting a value that its operator has not seen.
+#
+# The address of the form has the version that it has shown, and keeps it through errors and the browser's Back. If the
+# value has changed since, the page shows the present one with a box. A tick in that box sends the present version,
+# which overrides the address.
+
+
+class PresentValue(NamedTuple):
+    """The value that a form would replace."""
+
+    text: str
+    version: str
+    field: str
+    """The field that carries the version."""
+    seen: str | None
+    """The version that the form has shown. `None`: the form is opened now."""
+
+    @property
+    def is_unseen(self) -> bool:
+        return self.seen not in (None, self.version)
+
+    def check_seen(self) -> None:
+        if self.is_unseen:
+            raise HTTPException(409, "This has changed since you opened the form. Nothing was saved.")
