@@ -12,7 +12,7 @@ from msgspec.structs import asdict, replace
 from acemq import __version__
 from acemq._util.aio import run_in_chosen_loop
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, explain, overview, purging, sending, unbinding
+from acemq.cli import asyncapi, dead_letters, deck, erasure, explain, overview, sending, unbinding
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -132,8 +132,8 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
 
 
 dlq.registered_commands += dead_letters.commands.registered_commands
-dlq.registered_commands += correction.commands.registered_commands
-dlq.registered_commands += purging.commands.registered_commands
+dlq.registered_commands += dead_letters.commands.registered_commands
+dlq.registered_commands += dead_letters.commands.registered_commands
 
 
 # Replaying

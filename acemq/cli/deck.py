@@ -20,7 +20,7 @@ from acemq.cli.finder import operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
 from acemq.cli.options import By
 from acemq.cli.overview import check_any_source
-from acemq.cli.services import ServicesAccess
+from acemq.cli.sources import ServicesAccess
 from acemq.errors import ConfigurationError
 lazy from acemq.jobs.jobs import Jobs, opened_store
 lazy from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, Sources, read_each

@@ -10,7 +10,7 @@ from acemq._util.durations import duration_text
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.output import to_json
-from acemq.cli.services import ServicesAccess
+from acemq.cli.sources import ServicesAccess
 from acemq.errors import ConfigurationError
 lazy from acemq.ops.attention.entries import Entry
 lazy from acemq.ops.attention.overview import read_overview

@@ -8,7 +8,7 @@ import httpx
 import pytest
 from rich.cells import cell_len
 
-from acemq.cli.tree import tree_lines
+from acemq.cli.explain import tree_lines
 from tests.app.conftest import start as start
 from tests.cli.deck_link import link_of
 from tests.ops.explain.conftest import both as both
