@@ -1,19 +1,22 @@
 """Commands that read jobs: `ls`, `faults`, `show` and `attempts`."""
 
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Annotated
 
+import msgspec
 import typer
 from msgspec.structs import asdict, replace
 
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
-from acemq.cli.jobs.timeline import show_timeline
+from acemq.cli.output import Output, format_value
 from acemq.core.faults import MASK
 from acemq.errors import ConfigurationError
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, JobView, Place
-lazy from acemq.jobs import Jobs
+lazy from acemq.jobs import Jobs, TimelineEntry
 lazy from acemq.jobs.admin.readers import outcome_of
+lazy from acemq.jobs.limits import cut
 lazy from acemq.jobs.tasks.telemetry import error_line
 lazy from acemq.ops.attention import remedies
 lazy from acemq.ops.attention.jobs import step_for_fault
@@ -21,7 +24,7 @@ lazy from acemq.ops.base.wording import counted
 lazy from acemq.ops.facts import job_facts, state_of
 lazy from acemq.ops.jobs import jobs as ops
 lazy from acemq.ops.jobs.job_search import EVERY_JOB, JobQuery, arguments_text, error_in, search_jobs
-lazy from acemq.ops.jobs.workflows import traceback_of
+lazy from acemq.ops.jobs.workflows import Fold, folded, traceback_of
 
 MAX_LOOKED_AT = 10_000
 LISTED_CHARACTERS = 40
@@ -213,3 +216,31 @@ def list_attempts(store: StoreAccess, id: JobId) -> None:
         ],
         right=("ATTEMPT", "FENCE"),
     )
+
+
+# The timeline of a workflow as a table.
+
+
+MAX_DETAIL_CHARACTERS = 200
+
+
+def show_timeline(entries: Sequence[TimelineEntry], output: Output) -> None:
+    rows = entries if output.wide else folded(entries)
+    columns = ("TIME", "WHAT", "STATE", "ATTEMPTS", "DETAIL")
+    output.table(columns, [_timeline_row(each, is_whole=output.wide) for each in rows], right=("ATTEMPTS",))
+    if len(rows) < len(entries):
+        output.line(f"--wide lists all {len(entries):,}.")
+
+
+def _timeline_row(entry: TimelineEntry | Fold, *, is_whole: bool) -> tuple[object, ...]:
+    if isinstance(entry, Fold):
+        return "", "…", "", "", entry.summary
+    parts = [entry.job_id]
+    if entry.result is not None:
+        parts.append(msgspec.json.encode(entry.result).decode())
+    if entry.error:
+        parts.append(f"after {entry.error}" if entry.state in ("done", "succeeded") else entry.error)
+    if entry.until is not None:
+        parts.append(f"{'next attempt at' if entry.kind == 'step' else 'until'} {format_value(entry.until)}")
+    detail = "; ".join(part if is_whole else cut(part, MAX_DETAIL_CHARACTERS) for part in parts if part)
+    return entry.at, f"{entry.kind} {entry.name}", entry.state, entry.attempts, detail
