@@ -4,16 +4,17 @@ import os
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib import import_module
 from traceback import walk_stack
 from typing import Any, TextIO
 
 from django.apps import AppConfig
+from django.apps import apps as installed
 from django.core import checks
-from django.db import connections
+from django.db import connections, router
 from django.db.models.signals import post_migrate, pre_migrate
 
 from acemq.contrib.django.children import set_up_in_children
-from acemq.contrib.django.permissions import create_permissions_last
 from acemq.contrib.django.project import main_project, projects
 from acemq.contrib.django.service import databases, named_app
 from acemq.contrib.django.store import DjangoJobStore, is_testing
@@ -95,3 +96,29 @@ def _empty_tables_at_flush(using: str, **_: object) -> None:
 
 def _stores_in(alias: str) -> list[DjangoJobStore]:
     return [each.store for each in projects() if each.store.is_in_database and each.store.alias == alias]
+
+
+# Creates the permissions for the admin after those of all other apps.
+#
+# In its turn among the apps, acemq would shift the ids that the fixtures of a project give to permissions.
+
+
+def create_permissions_last(app_config: AppConfig, using: str, apps: Any = installed, **options: Any) -> None:
+    """Receives `post_migrate`, which Django sends for each app that has models."""
+    last = [each for each in installed.get_app_configs() if each.models_module][-1]
+    if app_config is not last or not all(map(installed.is_installed, ("django.contrib.admin", "acemq.contrib.django"))):
+        return
+    try:
+        content_types = apps.get_model("contenttypes.ContentType")
+        permissions = apps.get_model("auth.Permission")
+    except LookupError:  # they are not migrated yet
+        return
+    if not router.allow_migrate_model(using, permissions):
+        return
+    # Django's own receiver may come after this one.
+    import_module("django.contrib.auth.management").create_permissions(last, using=using, apps=apps, **options)
+    for name, model in installed.get_app_config("acemq").models.items():
+        kind, _ = content_types.objects.using(using).get_or_create(app_label="acemq", model=name)
+        for action in model._meta.default_permissions:
+            names = {"codename": f"{action}_{name}", "defaults": {"name": f"Can {action} {name}"}}
+            permissions.objects.using(using).get_or_create(content_type=kind, **names)
