@@ -10,8 +10,19 @@ from django.contrib.admin.options import IncorrectLookupParameters
 from django.http import HttpRequest, HttpResponse
 
 from acemq._util.urls import without_secrets
-from acemq.contrib.django.admin.lists import PAGE_ROWS, BackendFilter, Listing, OneOfFilter, StoreFilter, listed_project
-from acemq.contrib.django.admin.store_admin import AdminAct, RecordTable, StoreAdmin, ask, shown
+from acemq.contrib.django.admin.store_admin import (
+    PAGE_ROWS,
+    AdminAct,
+    BackendFilter,
+    Listing,
+    OneOfFilter,
+    RecordTable,
+    StoreAdmin,
+    StoreFilter,
+    ask,
+    listed_project,
+    shown,
+)
 from acemq.contrib.django.models import StoredModel
 from acemq.errors import JobRefusedError
 from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, JobState, Place

@@ -1,18 +1,41 @@
 """The list of schedules, the page of one, and the actions run, pause and resume."""
 
+from datetime import timedelta
 from functools import partial
+from typing import Any
 
+import msgspec
+from django import forms
+from django.conf import settings
 from django.contrib import admin
 from django.contrib.admin.helpers import AdminForm
 from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse
 from django.utils.html import format_html
 
-from acemq.contrib.django.admin.lists import PAGE_ROWS, BackendFilter, Listing, listed_project
-from acemq.contrib.django.admin.schedule_form import ScheduleForm
-from acemq.contrib.django.admin.store_admin import AdminAct, RecordTable, StoreAdmin, actor_for, ask, key_of, shown
+from acemq.contrib.django.admin.store_admin import (
+    PAGE_ROWS,
+    REFUSALS,
+    AdminAct,
+    BackendFilter,
+    Listing,
+    RecordTable,
+    StoreAdmin,
+    actor_for,
+    ask,
+    key_of,
+    listed_project,
+    shown,
+    split_key,
+)
 from acemq.contrib.django.models import Job, StoredModel
-from acemq.jobs import Actor, Jobs
+from acemq.contrib.django.project import Project, aliases, projects
+from acemq.errors import ConfigurationError, ScheduleError
+from acemq.jobs import Actor, Jobs, Misfire, Overlap, ScheduleRecord
+from acemq.jobs.jobs import tasks_of
+from acemq.jobs.tasks.records import REDACTED
+from acemq.jobs.tasks.task import Call
+from acemq.ops.base.sources import reason_of
 from acemq.ops.jobs import schedules as ops
 from acemq.ops.jobs.schedules import ScheduleReport
 
@@ -137,3 +160,153 @@ class ScheduleAdmin(StoreAdmin):
             worker = "declares it, or remove it" if report.record.declared else "has its task"
             return f"overdue since {shown(report.overdue_since)}; start a worker that {worker}"
         return report.record.unreadable or (shown(report.next_due) if report.record.enabled else "paused")
+
+
+# The form of a schedule. It converts the input, and `Jobs.schedules` checks it.
+
+
+_OF_CALL = ("task", "args", "kwargs")
+_OF_EDIT = ("cron", "zone", "enabled", "misfire", "window", "overlap")
+_WIDE = {"class": "vTextField"}
+
+
+class _JsonField(forms.CharField):
+    """A JSON list or object. `•••` stands for stored arguments that are not shown."""
+
+    def __init__(self, kind: type[object], label: str, example: str) -> None:
+        widget = forms.Textarea({"rows": 3, "class": "vLargeTextField"})
+        super().__init__(label=label, help_text=f"JSON, such as {example}.", required=False, widget=widget)
+        self._kind, self._example = kind, example
+
+    def clean(self, value: object) -> object:
+        if (text := super().clean(value)) == REDACTED:
+            return text
+        try:
+            return msgspec.json.decode(text, type=self._kind) if text else self._kind()
+        except (msgspec.DecodeError, RecursionError) as error:
+            raise forms.ValidationError(f"{error}. Enter JSON such as {self._example}.") from None
+
+
+class ScheduleForm(forms.Form):
+    required_css_class = "required"
+
+    name = forms.CharField(widget=forms.TextInput(_WIDE), help_text="Letters, digits, “.”, “_” and “-”.")
+    task = forms.ChoiceField()
+    args = _JsonField(list, "Positional arguments", '["eu", 30]')
+    kwargs = _JsonField(dict, "Keyword arguments", '{"days": 30}')
+    cron = forms.CharField(
+        label="Expression",
+        widget=forms.TextInput(_WIDE),
+        help_text="CRON, such as “30 3 * * MON-FRI”, or an interval, such as “@every 90m”.",
+    )
+    zone = forms.CharField(label="Time zone", widget=forms.TextInput(_WIDE), help_text="Such as Europe/Paris.")
+    enabled = forms.BooleanField(required=False, initial=True)
+    misfire = forms.ChoiceField(
+        label="If late",
+        choices=[(Misfire.LATEST, "Run the newest"), (Misfire.ALL, "Run all"), (Misfire.SKIP, "Run none")],
+    )
+    window = forms.DurationField(
+        label="At most this late", initial=timedelta(days=1), help_text="Days, then hours:minutes:seconds."
+    )
+    overlap = forms.ChoiceField(
+        label="If the last job has not ended", choices=[(Overlap.SKIP, "Skip"), (Overlap.ALLOW, "Run")]
+    )
+    revision = forms.IntegerField(widget=forms.HiddenInput, min_value=1)
+
+    def __init__(self, data: object, project: Project | None = None, stored: ScheduleRecord | None = None) -> None:
+        """Without `stored`, it adds a schedule to the entry of `TASKS` that has the chosen task."""
+        initial: dict[str, Any] = {"zone": getattr(settings, "TIME_ZONE", None) or "UTC"}
+        tasks = [key for each in ([project] if project else projects()) for key in _offered_tasks(each)]
+        absent: tuple[str, ...] = ("revision",)
+        if project is not None and stored is not None:
+            initial = {name: getattr(stored, name) for name in (*_OF_EDIT, "revision")} | _call_fields(project, stored)
+            tasks = sorted({*tasks, key_of(project, stored.call.task)})
+            absent = ("name", *_OF_CALL) if stored.declared else ("name",)
+        super().__init__(data, initial=initial)
+        self._project, self._stored = project, stored
+        self.fields["task"].choices = [("", "---------"), *((key, key) for key in tasks)]
+        for name in absent:
+            del self.fields[name]
+
+    @property
+    def fieldsets(self) -> list[tuple[str | None, dict[str, object]]]:
+        groups = {None: ("name", *_OF_CALL), "Times": (*_OF_EDIT, "revision")}
+        present = {title: [name for name in names if name in self.fields] for title, names in groups.items()}
+        return [(title, {"fields": names}) for title, names in present.items() if names]
+
+    def save(self, by: Actor) -> tuple[Project, ScheduleRecord] | None:
+        """Store the schedule. `None`: it is refused, and the form has the reason."""
+        if not self.is_valid():
+            return None
+        try:
+            return self._save(self.cleaned_data, by)
+        except REFUSALS as error:
+            is_in_expression = isinstance(error, ScheduleError) and error.position is not None
+            self.add_error("cron" if is_in_expression else None, reason_of(error))
+            return None
+
+    def _save(self, given: dict[str, Any], by: Actor) -> tuple[Project, ScheduleRecord]:
+        project = self._project
+        stored = self._stored
+        options = {name: given[name] for name in _OF_EDIT}
+        if project is not None and stored is not None and not set(_OF_CALL) & set(self.changed_data):
+            # `edit` also takes a declared schedule, an unknown task and redacted arguments.
+            changed = {name: value for name, value in options.items() if value != getattr(stored, name)}
+            if changed:
+                name = stored.name
+                revision = given["revision"]
+                stored = ask(project, lambda jobs: jobs.schedules.edit(name, revision=revision, by=by, **changed))
+            return project, stored
+        project, task = split_key(given["task"])
+        call = _call_of(project, task, given["args"], given["kwargs"])
+        if stored is None:
+            options |= {"name": given["name"], "revision": 0}
+        else:
+            options |= {"name": stored.name, "revision": given["revision"], "tolerance": stored.tolerance}
+            call = ops.with_stored_options(call, stored.call)
+        return project, ask(project, lambda jobs: jobs.schedules.save(call=call, by=by, **options))
+
+
+def _django_task(project: Project, name: str) -> Any:
+    """Return the task of `django.tasks` with this name. `None`: it is one of acemq's own, or unknown."""
+    declared = project.declared.by_name.get(name) if project.alias in aliases() else None
+    return declared and declared.task
+
+
+def _offered_tasks(project: Project) -> list[str]:
+    """Each entry of `TASKS` can run the tasks of all others. A task is offered at its own."""
+    project.import_tasks()
+    others = set(aliases()) - {project.alias}
+    return [
+        key_of(project, name)
+        for name in sorted({task.name for task in tasks_of(project.jobs).values()})
+        if not name.startswith("acemq.") and getattr(_django_task(project, name), "backend", None) not in others
+    ]
+
+
+def _call_fields(project: Project, stored: ScheduleRecord) -> dict[str, str]:
+    try:
+        arguments = msgspec.json.decode(stored.call.payload, type=dict[str, Any])
+    except msgspec.DecodeError, RecursionError:
+        args = kwargs = REDACTED
+    else:
+        is_of_django = _django_task(project, stored.call.task) is not None
+        parts = (arguments.get("args"), arguments.get("kwargs")) if is_of_django else (list[object](), arguments)
+        args, kwargs = (msgspec.json.format(msgspec.json.encode(part), indent=0).decode() for part in parts)
+    return {"task": key_of(project, stored.call.task), "args": args, "kwargs": kwargs}
+
+
+def _call_of(project: Project, name: str, args: Any, kwargs: Any) -> Call:
+    if REDACTED in (args, kwargs):
+        raise ConfigurationError(f"the stored arguments are not shown; to change the call, replace each {REDACTED}")
+    if (task := tasks_of(project.jobs).get(name)) is None:
+        raise ConfigurationError(f"this program has no task {name!r}, so it cannot check the arguments; choose another")
+    try:
+        if (of_django := _django_task(project, name)) is None:
+            return task.call(*args, **kwargs)
+        configured, arguments = project.declared.call_of(of_django, args, kwargs)
+        return configured.call(*arguments)
+    except REFUSALS:
+        raise
+    except Exception as error:  # it may be `TypeError`, `ValueError`, or Django's `InvalidTask`
+        raise ConfigurationError(str(error)) from error
