@@ -25,14 +25,13 @@ from acemq.testing.conformance.jobs.lost_workers import LostWorkerScenarios
 from acemq.testing.conformance.jobs.random_steps import RandomScenarios
 from acemq.testing.conformance.jobs.rates import RateScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
-from acemq.testing.conformance.jobs.repairs import RepairScenarios
-from acemq.testing.conformance.jobs.restarts import RestartScenarios
 from acemq.testing.conformance.jobs.results import ResultScenarios
 from acemq.testing.conformance.jobs.retention import RetentionScenarios
 from acemq.testing.conformance.jobs.schedules import ScheduleScenarios
 from acemq.testing.conformance.jobs.settling import OutcomeScenarios
 from acemq.testing.conformance.jobs.signals import SignalScenarios
 from acemq.testing.conformance.jobs.ticks import TickScenarios
+from acemq.testing.conformance.jobs.workflows import RepairScenarios, RestartScenarios
 
 
 class JobStoreConformance(
