@@ -8,7 +8,7 @@ import pytest
 
 from acemq import MemoryJobStore
 from acemq.jobs import Jobs
-from acemq.ops.attention.left_jobs import left_findings
+from acemq.ops.attention.jobs import left_findings
 from tests.jobs.simulation import Link
 from tests.simulation.history import History
 from tests.simulation.jobs.runner import repeatable_ids

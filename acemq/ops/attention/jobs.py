@@ -9,7 +9,9 @@ from itertools import starmap
 from msgspec.structs import replace
 
 from acemq._util.durations import duration_text
+from acemq.core.builds import AWAITS_BUILD
 from acemq.jobs import Jobs, Place
+from acemq.jobs.formats.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.stores import JobStore
@@ -21,7 +23,6 @@ from acemq.jobs.values.lag import LATE_AFTER, lag_of
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
-from acemq.ops.attention.left_jobs import left_findings
 from acemq.ops.attention.schedules import CONCURRENT_READS, ScheduleCheck, check_schedule
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.base.sources import read_parts
@@ -222,3 +223,26 @@ async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
             age = max(now - (job.finished_at or now), timedelta())
             entries.append(Entry("job store", "half done", job.id, detail, NextStep("jobs show", (job.id,)), age))
     return Findings(tuple(entries))
+
+
+# Entries about jobs that wait for a build that can do them. Workers name some of them in the audit.
+
+
+MAX_RECORDS = 50
+RECENTLY_LEFT = timedelta(minutes=5)
+"""A worker repeats its record within this time, so an old deploy costs no reads."""
+
+
+async def left_findings(store: JobStore, now: datetime) -> Findings:
+    """Return one entry for each task, with one of its jobs."""
+    entries: dict[str, Entry] = {}
+    for record in (await store.audit(None, MAX_RECORDS, LEFT_JOBS)).rows:
+        if record.detail in entries or not record.sample or now - record.at > RECENTLY_LEFT:
+            continue
+        job = await store.get(record.sample[0])
+        if job is not None and not job.finished_at and (wait := BuildWait.after(await store.attempts(job.id))):
+            detail = f"a job of {job.task} {AWAITS_BUILD}: {quoted(wait.cause)}"
+            age = max(now - wait.since, timedelta())
+            step = NextStep("jobs show", (job.id,))
+            entries[job.task] = Entry("job store", "stalled", job.id, detail, step, age, quoted(wait.cause))
+    return Findings(tuple(entries.values()))

@@ -7,7 +7,7 @@ import pytest
 from acemq import ConfigurationError, Saga
 from acemq.jobs import Dedupe, JobContext, Rate, Until, current_job
 from acemq.jobs.jobs import tasks_of
-from acemq.ops.attention.left_jobs import left_findings
+from acemq.ops.attention.jobs import left_findings
 from tests.jobs.simulation import Simulation
 
 HOUR = 3_600

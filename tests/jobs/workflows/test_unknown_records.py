@@ -7,7 +7,7 @@ import pytest
 
 from acemq import MemoryJobStore, MovableClock, Saga
 from acemq.jobs import JobContext, Jobs, current_job
-from acemq.ops.attention.left_jobs import left_findings
+from acemq.ops.attention.jobs import left_findings
 from acemq.testing import JobsHarness
 
 MINUTE = 60
