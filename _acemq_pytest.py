@@ -46,7 +46,7 @@ def pytest_runtest_makereport(
     report = yield
     which = _scenario(item)
     if which is not None and report.when == "setup" and not report.passed:
-        from acemq.testing.conformance.runner import ScenarioResult
+        from acemq.testing.conformance.scenario import ScenarioResult
 
         suite = _suite(item)
         why = report.longrepr[2] if isinstance(report.longrepr, tuple) else "failed before it began"

@@ -147,17 +147,15 @@ def describe(job: JobRecord) -> str:
     return f"job {job.id} of {job.task!r} is {job.view or job.state}{until}{error}"
 
 
-# The handlers, steps and relays of a `MessageHarness`, for which its clock waits.
-
-
 _open: list[MessageWork] = []
 
 
 class MessageWork:
-    """Everything that one connection does by itself."""
+    """The handlers, steps and relays of one connection of a `MessageHarness`, for which its clock waits."""
 
     def __init__(self, runtime: Runtime, log: Log, patience: timedelta) -> None:
-        self._runtime, self._log = runtime, log
+        self._runtime = runtime
+        self._log = log
         self._patience = Patience(patience, self._busy)
         self._relays = PacedRelays(runtime)
 

@@ -4,8 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.testing.conformance.runner import run_scenario
-from acemq.testing.conformance.scenario import scenarios_of
+from acemq.testing.conformance.runner import run_scenario, scenarios_of
 from acemq.transports.memory import Profile
 from tests.support.tiers import full_after
 from tests.testing.mutants import MUTANTS, MutantConformance

@@ -26,8 +26,8 @@ from acemq.testing.conformance.guarantees import ROWS, guarantees, is_declared, 
 from acemq.testing.conformance.jobs.guarantees import JOB_ROWS
 from acemq.testing.conformance.memory import MemoryConformance
 from acemq.testing.conformance.report import report_of, skipped_groups, summary, write
-from acemq.testing.conformance.runner import ScenarioResult, capabilities_as_json, run_scenario
-from acemq.testing.conformance.scenario import IS_DECLARED, Body, Scenario, scenarios_of
+from acemq.testing.conformance.runner import Body, capabilities_as_json, run_scenario, scenarios_of
+from acemq.testing.conformance.scenario import IS_DECLARED, Scenario, ScenarioResult
 from acemq.testing.conformance.workbench import Workbench
 
 ROOT = Path(__file__).parents[2]

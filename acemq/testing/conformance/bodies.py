@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from acemq.core.headers import Headers
 from acemq.core.transport import BadHeader, Delivery, MessageTooLarge, Outgoing, Published, Settled
 from acemq.testing.conformance.hooks import Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing, sent_headers
 
 BODIES = (b"", b"\0", bytes(range(256)), random.Random(28).randbytes(64 * 1024))

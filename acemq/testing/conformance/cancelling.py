@@ -10,7 +10,7 @@ import msgspec
 from acemq.core.transport import Delivery, Published
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
 
 ROUNDS = 200

@@ -10,7 +10,7 @@ from acemq._util.inspection import implements
 from acemq.core.transport import OpensAtOnce
 from acemq.errors import AcemqError
 from acemq.testing.conformance.hooks import Hooks, Impossible
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.tcp_faults import TcpFaults
 from acemq.testing.conformance.workbench import Workbench
 

@@ -7,7 +7,7 @@ import pytest
 from acemq.core.transport import Depth, QueueMissing, Settled
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench
 
 

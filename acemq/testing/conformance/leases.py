@@ -8,7 +8,7 @@ from acemq.core.transport import FOREVER, Delivery, LeaseTerms, LostBy, Settled,
 from acemq.errors import ConfigurationError
 from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench
 
 DONE = Settled.DONE

@@ -25,7 +25,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.testing.conformance.hooks import ZERO, Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
 
 IMMEDIATE_SECONDS = 0.1

@@ -7,7 +7,7 @@ from typing import Any
 from acemq.core.topology import Topology
 from acemq.core.transport import ExchangeMissing, Outgoing, Published, PublishResult
 from acemq.testing.conformance.hooks import Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing, sent_headers
 

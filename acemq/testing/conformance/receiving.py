@@ -11,7 +11,7 @@ import pytest
 
 from acemq.core.transport import Delivery, QueueMissing, Settled, Settlement, Subscription, SubscriptionPhase, Verb
 from acemq.testing.conformance.hooks import ZERO, Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench
 
 SECOND = timedelta(seconds=1)

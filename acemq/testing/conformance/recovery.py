@@ -10,7 +10,7 @@ from acemq.core.transport import Phase, PublishResult, Settled, SubscriptionPhas
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.publishing import FAILED, REFUSED, ROUTED, outcomes
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
 
 SECOND = timedelta(seconds=1)

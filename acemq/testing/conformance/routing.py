@@ -6,7 +6,7 @@ from datetime import timedelta
 from acemq.core.topology import ExchangeKind, Topology
 from acemq.core.transport import Delivery, Published, Settlement, Verb
 from acemq.testing.conformance.hooks import Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
 
 PATTERNS: tuple[tuple[str, str, bool], ...] = (

@@ -1,4 +1,4 @@
-"""Runs one scenario in an event loop of its own and returns its result."""
+"""Makes a test of a scenario. The test runs it in an event loop of its own, and reports its result."""
 
 import asyncio
 import gc
@@ -10,14 +10,15 @@ import time
 import warnings
 from collections.abc import Callable, Coroutine, Mapping
 from contextlib import suppress
-from typing import Any, ClassVar, Literal, Protocol
+from typing import Any, ClassVar, Protocol
 
 import msgspec
 import pytest
 
+from _acemq_pytest import KEY
 from acemq.core.transport import Capabilities
 from acemq.testing.conformance.hooks import Hooks, Impossible, NotSupplied
-from acemq.testing.conformance.scenario import Body, Scenario
+from acemq.testing.conformance.scenario import IS_DECLARED, Scenario, ScenarioResult
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import Workbench
 
@@ -28,45 +29,45 @@ TASKS_END_SECONDS = 2.0
 _LEFT_BY_ASYNCPG = "Future exception was never retrieved: ConnectionError('unexpected connection_lost() call')"
 """asyncpg leaves this if a login is cancelled just as its socket opens. No caller can reach that future."""
 
-type Outcome = Literal["passed", "failed", "skipped", "gap"]
+
+type Body = Callable[[Any, Workbench], Coroutine[Any, Any, None]]
+type Test = Callable[[Any, Callable[[str, object], None]], None]
 
 
-class ScenarioResult(msgspec.Struct, kw_only=True):
-    """Result of a scenario."""
+def scenario(id: str, title: str, *needs: str, small: bool = False) -> Callable[[Body], Test]:
+    """Turn a coroutine function into a test function, which runs it in an event loop of its own."""
+    for need in needs:
+        IS_DECLARED[need]  # a KeyError here is a misspelt capability
 
-    id: str
-    title: str
-    label: str = ""
-    version: str = ""
-    server: str = ""
-    outcome: Outcome = "passed"
-    reason: str = ""
-    seconds: float = 0.0
-    measured: dict[str, float | int | str] = msgspec.field(default_factory=dict[str, float | int | str])
-    capabilities: dict[str, Any] = msgspec.field(default_factory=dict[str, Any])
-    required: bool = False
-    """True if a hook is missing that `ACEMQ_REQUIRE_SERVICES=1` requires."""
-    error: BaseException | None = None
-
-    def as_dict(self) -> dict[str, Any]:
-        """Return the fields for the test report, which pytest-xdist sends to another process."""
-        return {field: getattr(self, field) for field in _REPORTED}
-
-    def raise_outcome(self) -> None:
-        """Skip, fail or pass the test, as the outcome says."""
-        __tracebackhide__ = True
-        match self.outcome:
-            case "skipped":
-                pytest.skip(self.reason)
-            case "gap":
-                pytest.xfail(f"known gap {self.id}: {self.reason}")
-            case "failed":
-                raise self.error or AssertionError(self.reason)
-            case "passed":
-                pass
+    return lambda body: as_test(Scenario(id, title, needs, small), body, run_scenario)
 
 
-_REPORTED = ("id", "title", "label", "version", "server", "outcome", "reason", "seconds", "measured", "capabilities")
+def as_test(this: Scenario, body: Any, run: Callable[[Any, Scenario, Any], ScenarioResult]) -> Test:
+    """Make a test function of a scenario."""
+
+    def test(self: Any, record_property: Callable[[str, object], None]) -> None:
+        result = run(self, this, body)
+        record_property(KEY, result.as_dict())
+        result.raise_outcome()
+
+    test.__name__ = body.__name__
+    test.__qualname__ = body.__qualname__
+    test.__module__ = body.__module__
+    test.__doc__ = f"{this.id}: {this.title}"
+    test.scenario = this  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
+    test.body = body  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
+    return test
+
+
+def scenarios_of(suite: type) -> dict[str, tuple[Scenario, Body]]:
+    """Return the scenarios of a suite by id."""
+    found: dict[str, tuple[Scenario, Body]] = {}
+    for name in dir(suite):
+        test: Any = getattr(suite, name)
+        this: object = getattr(test, "scenario", None)
+        if isinstance(this, Scenario):
+            found[this.id] = this, test.body
+    return dict(sorted(found.items()))
 
 
 def run_scenario(suite: Hooks, which: Scenario, body: Body) -> ScenarioResult:

@@ -1,14 +1,12 @@
-"""Scenarios: their ids, and the capabilities that they need."""
+"""A scenario as data: its id, the capabilities that it needs, and its result."""
 
-from collections.abc import Callable, Coroutine
-from typing import Any
+from collections.abc import Callable
+from typing import Any, Literal
 
 import msgspec
+import pytest
 
-from _acemq_pytest import KEY
 from acemq.core.transport import Capabilities
-lazy from acemq.testing.conformance.runner import ScenarioResult, run_scenario
-lazy from acemq.testing.conformance.workbench import Workbench
 
 IS_DECLARED: dict[str, Callable[[Capabilities], object]] = {
     "durable": lambda can: can.durable,
@@ -42,6 +40,20 @@ IS_DECLARED: dict[str, Callable[[Capabilities], object]] = {
 }
 """Field of `Capabilities`, and the function that says whether it is declared."""
 
+_LAST_OF_GROUP = {
+    "C": {
+        **{"A": 10, "B": 25, "C": 36, "D": 44, "E": 51, "F": 67, "G": 78, "H": 88, "I": 98},
+        **{"J": 108, "K": 111, "L": 114, "M": 119, "N": 121, "O": 127},
+        **{"P": 129, "Q": 135, "R": 138},
+    },
+    "J": {"A": 14, "B": 30, "C": 42, "D": 53, "E": 61, "F": 68, "G": 78, "H": 94, "I": 102, "J": 118, "K": 999},
+}
+"""The last scenario number of each group, for transports (C) and job stores (J)."""
+
+_REPORTED = ("id", "title", "label", "version", "server", "outcome", "reason", "seconds", "measured", "capabilities")
+
+type Outcome = Literal["passed", "failed", "skipped", "gap"]
+
 
 class Scenario(msgspec.Struct, frozen=True):
     id: str
@@ -62,54 +74,36 @@ class Scenario(msgspec.Struct, frozen=True):
         return [need for need in self.needs if not IS_DECLARED[need](can)]
 
 
-_LAST_OF_GROUP = {
-    "C": {
-        **{"A": 10, "B": 25, "C": 36, "D": 44, "E": 51, "F": 67, "G": 78, "H": 88, "I": 98},
-        **{"J": 108, "K": 111, "L": 114, "M": 119, "N": 121, "O": 127},
-        **{"P": 129, "Q": 135, "R": 138},
-    },
-    "J": {"A": 14, "B": 30, "C": 42, "D": 53, "E": 61, "F": 68, "G": 78, "H": 94, "I": 102, "J": 118, "K": 999},
-}
-"""The last scenario number of each group, for transports (C) and job stores (J)."""
+class ScenarioResult(msgspec.Struct, kw_only=True):
+    """Result of a scenario."""
 
-type Body = Callable[[Any, Workbench], Coroutine[Any, Any, None]]
-type Test = Callable[[Any, Callable[[str, object], None]], None]
+    id: str
+    title: str
+    label: str = ""
+    version: str = ""
+    server: str = ""
+    outcome: Outcome = "passed"
+    reason: str = ""
+    seconds: float = 0.0
+    measured: dict[str, float | int | str] = msgspec.field(default_factory=dict[str, float | int | str])
+    capabilities: dict[str, Any] = msgspec.field(default_factory=dict[str, Any])
+    required: bool = False
+    """True if a hook is missing that `ACEMQ_REQUIRE_SERVICES=1` requires."""
+    error: BaseException | None = None
 
+    def as_dict(self) -> dict[str, Any]:
+        """Return the fields for the test report, which pytest-xdist sends to another process."""
+        return {field: getattr(self, field) for field in _REPORTED}
 
-def scenario(id: str, title: str, *needs: str, small: bool = False) -> Callable[[Body], Test]:
-    """Turn a coroutine function into a test function, which runs it in an event loop of its own."""
-    for need in needs:
-        IS_DECLARED[need]  # a KeyError here is a misspelt capability
-
-    def run(suite: Any, this: Scenario, body: Body) -> ScenarioResult:
-        return run_scenario(suite, this, body)
-
-    return lambda body: as_test(Scenario(id, title, needs, small), body, run)
-
-
-def as_test(this: Scenario, body: Any, run: Callable[[Any, Scenario, Any], ScenarioResult]) -> Test:
-    """Make a test function of a scenario."""
-
-    def test(self: Any, record_property: Callable[[str, object], None]) -> None:
-        result = run(self, this, body)
-        record_property(KEY, result.as_dict())
-        result.raise_outcome()
-
-    test.__name__ = body.__name__
-    test.__qualname__ = body.__qualname__
-    test.__module__ = body.__module__
-    test.__doc__ = f"{this.id}: {this.title}"
-    test.scenario = this  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
-    test.body = body  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
-    return test
-
-
-def scenarios_of(suite: type) -> dict[str, tuple[Scenario, Body]]:
-    """Return the scenarios of a suite by id."""
-    found: dict[str, tuple[Scenario, Body]] = {}
-    for name in dir(suite):
-        test: Any = getattr(suite, name)
-        this: object = getattr(test, "scenario", None)
-        if isinstance(this, Scenario):
-            found[this.id] = this, test.body
-    return dict(sorted(found.items()))
+    def raise_outcome(self) -> None:
+        """Skip, fail or pass the test, as the outcome says."""
+        __tracebackhide__ = True
+        match self.outcome:
+            case "skipped":
+                pytest.skip(self.reason)
+            case "gap":
+                pytest.xfail(f"known gap {self.id}: {self.reason}")
+            case "failed":
+                raise self.error or AssertionError(self.reason)
+            case "passed":
+                pass

@@ -8,7 +8,7 @@ from acemq.core.topology import dead_letter_queue_of
 from acemq.core.transport import FOREVER, Phase, Settled, Settlement, Verb
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench
 
 DONE = Settled.DONE

@@ -9,7 +9,7 @@ from acemq.core.topology import Queue, QueueOptions, Topology, dead_letter_queue
 from acemq.core.transport import ApplyMode, Capabilities, Finding, Published
 from acemq.errors import CapabilityError, DriftError, TopologyError
 from acemq.testing.conformance.hooks import Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
 
 ODD_NAMES = ("a.b", "a-b", "a_b", "Orders", "orders", "x", "x ", "a/b", "a:b", "a b", "Ж", "#", "*", "%41", "A")

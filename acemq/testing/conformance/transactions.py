@@ -7,7 +7,7 @@ from acemq.core.topology import Topology
 from acemq.core.transport import Outgoing, Published
 from acemq.testing.conformance.hooks import Hooks, Impossible, Transaction
 from acemq.testing.conformance.receiving import numbered
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
 
 OPEN_FOR = timedelta(seconds=5)

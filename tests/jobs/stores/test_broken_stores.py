@@ -11,8 +11,7 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import FencedId
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.runner import run_job_scenario
-from acemq.testing.conformance.runner import SCENARIO_SECONDS
-from acemq.testing.conformance.scenario import scenarios_of
+from acemq.testing.conformance.runner import SCENARIO_SECONDS, scenarios_of
 from acemq.testing.conformance.timing import time_factor
 
 SCENARIOS = scenarios_of(JobStoreConformance)

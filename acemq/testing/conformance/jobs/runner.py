@@ -11,13 +11,14 @@ from acemq.testing.conformance.jobs.bench import Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.runner import (
     SCENARIO_SECONDS,
-    ScenarioResult,
+    Test,
     Undeclared,
+    as_test,
     result_of,
     run_strictly,
     tasks_left,
 )
-from acemq.testing.conformance.scenario import Scenario, Test, as_test
+from acemq.testing.conformance.scenario import Scenario, ScenarioResult
 from acemq.testing.conformance.timing import time_factor
 
 type JobBody = Callable[[Any, Bench], Coroutine[Any, Any, None]]

@@ -1,4 +1,4 @@
-"""Workflows whose failed steps are repeated, or that restart."""
+"""Scenarios in which a workflow does its work again."""
 
 from datetime import timedelta
 
@@ -20,12 +20,11 @@ from acemq.testing.conformance.jobs.bench import DAY, FAILURE, HOUR, OPERATOR, S
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
 
-# Failed steps of a workflow: how an operator sees them, and has them repeated.
-
-
 _NAME = f"{NOTES}1"
 _ENTRY = as_entry([])
 _DETAIL = "repeats step 'ship'"
+
+_HEADERS = {"tenant": "ada"}
 
 
 def _repair(run: FencedId) -> Requeue:
@@ -36,6 +35,8 @@ def _repair(run: FencedId) -> Requeue:
 
 
 class RepairScenarios(JobStoreHooks):
+    """Failed steps of a workflow: how an operator sees them, and has them repeated."""
+
     @job_scenario("J-264", "a repair adds its entry together with the requeue, and is audited")
     async def test_j264_repair(self, bench: Bench) -> None:
         store = bench.store
@@ -81,12 +82,6 @@ class RepairScenarios(JobStoreHooks):
             assert (await bench.get(run)).last_error == last_error
 
 
-# Restarts of a workflow, which replace its arguments and records.
-
-
-_HEADERS = {"tenant": "ada"}
-
-
 def _restart(run: FencedId, count: int, *forget: str) -> Snooze:
     entries = {RESTARTS: as_entry(Restarts(count))}
     new = Restart(payload=f"[{count}]", content_type="text/x", headers=_HEADERS, forget=forget, entries=entries)
@@ -94,6 +89,8 @@ def _restart(run: FencedId, count: int, *forget: str) -> Snooze:
 
 
 class RestartScenarios(JobStoreHooks):
+    """Restarts of a workflow, which replace its arguments and records."""
+
     @job_scenario("J-295", "two restarts in a row replace arguments and steps, and keep the key and the signals")
     async def test_j295_restarts(self, bench: Bench) -> None:
         store = bench.store
@@ -111,7 +108,8 @@ class RestartScenarios(JobStoreHooks):
             assert await store.settle([restart]) == [True]
             assert await store.settle([restart]) == [False], "a repeated call changes nothing"
 
-            job, steps = await bench.get(run), await store.steps(job_id)
+            job = await bench.get(run)
+            steps = await store.steps(job_id)
             assert (job.payload, job.content_type, job.headers) == (f"[{count}]", "text/x", _HEADERS)
             assert (job.attempt, job.revision) == (0, count + 1)
             assert ("charge" in steps, "charge 1" in steps, Restarts.of(steps).count) == (False, True, count)
