@@ -15,9 +15,10 @@ from django.db import connections, router
 from django.db.models.signals import post_migrate, pre_migrate
 
 from acemq.contrib.django.children import set_up_in_children
+from acemq.contrib.django.environment import is_testing
 from acemq.contrib.django.project import main_project, projects
 from acemq.contrib.django.service import databases, named_app
-from acemq.contrib.django.store import DjangoJobStore, is_testing
+from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs import Jobs
 
@@ -35,7 +36,7 @@ class AcemqConfig(AppConfig):
         pre_migrate.connect(_create_tables, sender=self)
         post_migrate.connect(_create_message_tables, sender=self)
         post_migrate.connect(_empty_tables_at_flush, sender=self)
-        post_migrate.connect(create_permissions_last)
+        post_migrate.connect(_create_permissions_last)
 
     def get_models(self, *_: object, **__: object) -> Iterator[Any]:
         """The models of the admin have no tables, so `migrate`, `dumpdata` and their like must not see them."""
@@ -68,14 +69,20 @@ def _check_named_app(**_: object) -> list[checks.Error]:
 
 
 def _create_message_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:
-    """This comes after the migrations, because a project may have one that creates the outbox."""
+    """Create the tables of the `App`.
+
+    This comes after the migrations, because a project may have one that creates the outbox.
+    """
     named_app()
     if using in databases and databases[using].create_tables() and verbosity:
         (stdout or sys.stdout).write("  Created the tables for the messages of acemq.\n")
 
 
 def _create_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:
-    """No migration does this: settings name the tables, and the migrations of other apps may enqueue jobs."""
+    """Create the tables of the jobs.
+
+    No migration does this: settings name the tables, and the migrations of other apps may enqueue jobs.
+    """
     for store in _stores_in(using):
         if store.database.create_tables() and verbosity:
             (stdout or sys.stdout).write("  Created the tables for the jobs of acemq.\n")
@@ -98,13 +105,12 @@ def _stores_in(alias: str) -> list[DjangoJobStore]:
     return [each.store for each in projects() if each.store.is_in_database and each.store.alias == alias]
 
 
-# Creates the permissions for the admin after those of all other apps.
-#
-# In its turn among the apps, acemq would shift the ids that the fixtures of a project give to permissions.
+def _create_permissions_last(app_config: AppConfig, using: str, apps: Any = installed, **options: Any) -> None:
+    """Create the permissions for the admin after those of all other apps.
 
-
-def create_permissions_last(app_config: AppConfig, using: str, apps: Any = installed, **options: Any) -> None:
-    """Receives `post_migrate`, which Django sends for each app that has models."""
+    In its turn among the apps, acemq would shift the ids that the fixtures of a project give to permissions.
+    This receives `post_migrate`, which Django sends for each app that has models.
+    """
     last = [each for each in installed.get_app_configs() if each.models_module][-1]
     if app_config is not last or not all(map(installed.is_installed, ("django.contrib.admin", "acemq.contrib.django"))):
         return

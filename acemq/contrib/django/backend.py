@@ -8,6 +8,7 @@ from django.apps import apps
 from django.core import checks
 from django.utils import timezone
 
+from acemq.contrib.django.entries import AcemqBackend
 from acemq.contrib.django.project import Project, project_for
 from acemq.contrib.django.task_copies import BackendTask
 from acemq.contrib.django.task_results import new_result
@@ -16,7 +17,7 @@ from acemq.errors import AcemqError, JobRefusedError
 from acemq.jobs.limits import check_id
 
 
-class TaskBackend(BaseTaskBackend):
+class TaskBackend(BaseTaskBackend, AcemqBackend):
     """Stores the tasks of `django.tasks` as jobs. `manage.py acemq_worker` runs them.
 
         TASKS = {"default": {"BACKEND": "acemq.contrib.django.TaskBackend"}}

@@ -8,7 +8,8 @@ from asgiref.sync import sync_to_async
 
 from acemq._util.checks import check_option_names
 from acemq.contrib.django.declaring import checked_task, default_zone
-from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task, project_with
+from acemq.contrib.django.entries import DEFAULT_BACKEND
+from acemq.contrib.django.project import Project, project_of, project_of_task, project_with
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError, JobRefusedError, UnknownScheduleError
 from acemq.jobs import (

@@ -12,29 +12,32 @@ from django.db.backends.signals import connection_created
 
 from acemq.errors import SoftTimeoutError
 from acemq.jobs.worker.children.pool import prepare_children
-lazy from acemq.contrib.django.project import project_of
 
 
-def set_up_in_children(backend: str | None = None) -> None:
+def set_up_in_children() -> None:
+    """Let each child set up Django."""
+    if _has_settings_module():
+        prepare_children(_set_up)
+
+
+def import_in_children(import_tasks: Callable[[str], None], backend: str) -> None:
     """Let each child set up Django, and import the tasks of this backend, with the receivers of their signals."""
-    if not getattr(settings, "SETTINGS_MODULE", None):  # after `settings.configure()`, the program must do it
+    if not _has_settings_module():
         return
     prepare_children(_set_up)
-    if backend is not None:
-        if (urls := getattr(settings, "ROOT_URLCONF", "")) in sys.modules:  # the system checks import the views
-            prepare_children(import_module, urls)
-        prepare_children(_import_tasks, backend)
+    if (urls := getattr(settings, "ROOT_URLCONF", "")) in sys.modules:  # the system checks import the views
+        prepare_children(import_module, urls)
+    prepare_children(import_tasks, backend)
+
+
+def _has_settings_module() -> bool:
+    """Whether a child can find the settings. After `settings.configure()`, the program must prepare its children."""
+    return bool(getattr(settings, "SETTINGS_MODULE", None))
 
 
 def _set_up() -> None:
     connection_created.connect(_watch_queries)
     django.setup()
-
-
-def _import_tasks(backend: str) -> None:
-    project = project_of(backend)
-    project.store.watch_connections()
-    project.import_tasks()
 
 
 def _watch_queries(connection: Any, **_: object) -> None:

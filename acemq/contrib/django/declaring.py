@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any, TypedDict, Unpack, cast
 from django.conf import settings
 
 from acemq._util.checks import check_option_names, check_switch
-from acemq.contrib.django.project import aliases, project_of
+from acemq.contrib.django.entries import aliases
+from acemq.contrib.django.project import project_of
 from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError

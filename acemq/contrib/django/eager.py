@@ -7,18 +7,19 @@ from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, cast
+from typing import Any, Protocol, cast
 from unittest.mock import patch
 
 from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from msgspec.structs import replace
 
 from acemq._drivers.django import is_block_of_test
+from acemq.contrib.django.environment import is_testing
 from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
 from acemq.contrib.django.redirects import redirect
-from acemq.contrib.django.store import is_testing
+from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import SoftTimeoutError, StaleRevisionError
-from acemq.jobs import JobContext, JobFilter, JobView, Place
+from acemq.jobs import JobContext, JobFilter, Jobs, JobView, Place
 from acemq.jobs.jobs import workers_of
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.tasks.context import Middleware
@@ -29,7 +30,6 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.testing.jobs_harness import worker_on
 from acemq.testing.stepped_worker import NEVER, SteppedWorker
 from acemq.testing.timeline import describe
-lazy from acemq.contrib.django.project import Project
 
 log = logging.getLogger("acemq")
 
@@ -41,16 +41,28 @@ _WAITING = "acemq_eager_projects"
 _UNDO_REDIRECT = "acemq_undo_redirect"
 """Attribute of a connection whose jobs wait for the end of a block: the function that restores `Atomic.__exit__`."""
 
+
+class EagerProject(Protocol):
+    """A backend whose jobs can run at a commit."""
+
+    jobs: Jobs
+    store: DjangoJobStore
+
+    def is_on(self, option: str) -> bool: ...
+
+    def import_tasks(self) -> None: ...
+
+
 _lock = threading.Lock()
-_threads: dict[Project, int] = {}
+_threads: dict[EagerProject, int] = {}
 """The projects whose jobs run now, each with its thread."""
-_run_again: set[Project] = set()
+_run_again: set[EagerProject] = set()
 """The running projects in which another thread has committed, perhaps after their last fetch."""
 _left_waiting: set[tuple[str, datetime]] = set()
 """Id and due time of the jobs that have reached `MAX_SKIPPED_DELAYS`. Later runs do not skip their delays."""
 
 
-def run_at_commit(project: Project) -> None:
+def run_at_commit(project: EagerProject) -> None:
     """Run the jobs at the end of the program's outermost `atomic()`. Without one, run them at once."""
     if project.jobs.store is not cast("object", project.store):  # a `JobsHarness` needs no database
         return
@@ -87,7 +99,7 @@ def _run_waiting(database: object) -> None:
             _run(project)
 
 
-def _run(project: Project) -> None:
+def _run(project: EagerProject) -> None:
     errors: dict[str, BaseException] = {}
     while _take(project):
         try:
@@ -103,7 +115,7 @@ def _run(project: Project) -> None:
         raise next(iter(errors.values()))
 
 
-def _take(project: Project) -> bool:
+def _take(project: EagerProject) -> bool:
     """Return whether this thread is to run the jobs. It waits for no other run, whose task may be waiting for it."""
     thread = threading.get_ident()
     with _lock:
@@ -119,7 +131,7 @@ def _take(project: Project) -> bool:
         return True
 
 
-def _run_once(project: Project, errors: dict[str, BaseException]) -> None:
+def _run_once(project: EagerProject, errors: dict[str, BaseException]) -> None:
     async def run(runtime: JobRuntime) -> None:
         with _without_rates(runtime):
             async with worker_on(project.jobs, NEVER, _EagerWorker, errors=errors) as worker:
@@ -128,7 +140,7 @@ def _run_once(project: Project, errors: dict[str, BaseException]) -> None:
     project.import_tasks()
     clock = OffsetClock()
     with project.store.on_connection_of_test(clock) if is_testing() else nullcontext(), clock.held():
-        call_inline(project, clock, run)
+        call_inline(project.jobs, project.store, clock, run)
 
 
 @contextmanager

@@ -13,9 +13,10 @@ from django.db import connections
 from msgspec.structs import replace
 
 from acemq._util.aio.threads import call_for_future
+from acemq.contrib.django.store import DjangoJobStore
 from acemq.core.clock import MovableClock
 from acemq.errors import StoreError
-from acemq.jobs import JobFilter, JobRecord, Place
+from acemq.jobs import JobFilter, JobRecord, Jobs, Place
 from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.schedules.declaring import DeclaredSchedules
@@ -26,8 +27,6 @@ from acemq.jobs.values import Actor, JobEdit, Retention
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.testing.crashes import Crashes
 from acemq.testing.stepped_worker import SteppedWorker
-lazy from acemq.contrib.django.app_of_test import AppOfTest
-lazy from acemq.contrib.django.project import Project
 lazy from acemq.jobs.stores import JobStore
 
 
@@ -56,20 +55,27 @@ class OffsetClock(MovableClock):
 
 
 def call_inline[T](
-    project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]], app: AppOfTest | None = None
+    jobs: Jobs,
+    store: DjangoJobStore,
+    clock: MovableClock,
+    work: Callable[[JobRuntime], Awaitable[T]],
+    call_in_loop: Callable[[Callable[[], Awaitable[T]]], T] | None = None,
 ) -> T:
-    """The store has all state, so that each call can have a worker of its own, and without an `app` an event loop."""
-    runtime = runtime_of(project.jobs)
+    """Do work on the store from plain code. `call_in_loop` makes the call in the event loop of an `App`.
+
+    The store has all state, so that each call can have a worker of its own, and by default an event loop.
+    """
+    runtime = runtime_of(jobs)
 
     async def call() -> T:
-        async with runtime.replaced(cast("JobStore", project.store), clock):
+        async with runtime.replaced(cast("JobStore", store), clock):
             return await work(runtime)
 
     # A task must not close the connection that the store has borrowed.
-    kept_open = patch.object(connections[project.store.alias], "close", lambda: None)
-    with as_in_autocommit(), kept_open if project.store.is_on_connection_of_test else nullcontext():
-        if app is not None:
-            return app.call(call)
+    kept_open = patch.object(connections[store.alias], "close", lambda: None)
+    with _as_in_autocommit(), kept_open if store.is_on_connection_of_test else nullcontext():
+        if call_in_loop is not None:
+            return call_in_loop(call)
         # A worker has none of the caller's context variables, such as the active language.
         return Context().run(lambda: async_to_sync(call)())
 
@@ -130,11 +136,11 @@ class _ThreadOfCaller(HandlerThreads):
         return asyncio.ensure_future(sync_to_async(call_for_future)(call))
 
 
-# Gives a task the autocommit of a worker, within the transaction of a test.
+# The autocommit of a worker, within the transaction of a test
 
 
 @contextmanager
-def as_in_autocommit() -> Generator[None]:
+def _as_in_autocommit() -> Generator[None]:
     """Hide the open transactions of this thread from Django, and make savepoints of the new ones.
 
     A failed statement then undoes only itself, and `on_commit` functions run at the end of the outermost `atomic()`.

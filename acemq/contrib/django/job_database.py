@@ -18,8 +18,8 @@ from acemq._drivers.sql.notifications import notify_later_in_django
 from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.write_watches import note_write
 from acemq.contrib.django.address import VENDORS, driver_connection
+from acemq.contrib.django.environment import is_testing
 from acemq.contrib.django.history import History
-from acemq.contrib.django.store import is_testing
 from acemq.core.clock import SYSTEM, Clock
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.errors import ConfigurationError, SchemaMissingError

@@ -5,7 +5,7 @@ use Django's connection. A relay or an operator has connections of its own, whic
 """
 
 import asyncio
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
@@ -23,8 +23,8 @@ from acemq._drivers.sql.ddl import TableLocation
 from acemq._drivers.sql.dialects import ErrorKind, find_dialect
 from acemq._util.aio.no_loop import run_at_once
 from acemq.contrib.django.address import driver_connection, url_of
-from acemq.contrib.django.project import projects
-from acemq.contrib.django.store import is_testing
+from acemq.contrib.django.entries import aliases, options_of
+from acemq.contrib.django.environment import is_testing
 from acemq.core.claims.arrivals import MAX_WAIT, MessageArrival, check_max_wait
 from acemq.core.claims.idempotency import ClaimRequest, Lookup, OnceClaim, RefusalAnswer
 from acemq.core.claims.identity import OnceRefusal
@@ -148,13 +148,21 @@ class DjangoStore[S: (DbOutboxStore, DbIdempotencyStore, DbHeldStore)]:
     def _url(self) -> str:
         """The options `url` and `listen` of the tasks say how to reach their database, so they hold here, too."""
         database = connections[self.alias]
-        beside = (each for each in projects() if each.store.alias == self.alias and "store" not in each.options)
-        options = next((each.options for each in beside), dict[str, Any]())
+        options = _options_of_tasks_in(self.alias)
         url = sa.make_url(options.get("url") or url_of(database.vendor, self.alias, database.settings_dict))
         url = url.difference_update_query(("prefix", "schema"))
         if not options.get("listen", True):
             url = url.update_query_dict({"listen": "false"})
         return url.render_as_string(hide_password=False)
+
+
+def _options_of_tasks_in(database: str) -> Mapping[str, Any]:
+    """Return the options of the first entry in `TASKS` that keeps its jobs in this database."""
+    for alias in aliases():
+        options = options_of(alias)
+        if options.get("database", DEFAULT_DB_ALIAS) == database and "store" not in options:
+            return options
+    return {}
 
 
 class DjangoInbox(DjangoStore[DbIdempotencyStore]):

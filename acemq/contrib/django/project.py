@@ -6,12 +6,12 @@ from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, cast
 
-from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from acemq._util.checks import check_kind
-from acemq.contrib.django.children import set_up_in_children
+from acemq.contrib.django.children import import_in_children
+from acemq.contrib.django.entries import DEFAULT_BACKEND, aliases, entries, options_of
 from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from acemq.contrib.django.declared_tasks import DeclaredTasks
 
 
-DEFAULT_BACKEND = "default"
 _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
 _OF_TASKS = ("retry", "retry_after_crash", "process", "keep_result", "on_death")
@@ -48,7 +47,8 @@ class Project:
             raise ConfigurationError(f"TASKS[{alias!r}] has the unknown option {min(unknown)!r}; known are: {known}")
         if "store" in options and "url" in options:
             raise ConfigurationError(f"TASKS[{alias!r}] has both 'store' and 'url' in its OPTIONS; leave one out")
-        self.alias, self.options = alias, options
+        self.alias = alias
+        self.options = options
         self._imports = check_list("imports", options.get("imports", ()))
         database = options.get("database", DEFAULT_DB_ALIAS)
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
@@ -65,13 +65,13 @@ class Project:
 
     def is_on(self, option: str) -> bool:
         """Read a switch of eager runs from the present settings, so that a test can override it for all tasks."""
-        value: bool = _entries().get(self.alias, {}).get("OPTIONS", {}).get(option, False)
+        value: bool = options_of(self.alias).get(option, False)
         check_kind(option, value, bool)
         return value
 
     def import_tasks(self) -> None:
         """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
-        set_up_in_children(self.alias)
+        import_in_children(_import_tasks_in_child, self.alias)
         autodiscover_modules("tasks")
         for name in self._imports:
             import_module(name)
@@ -83,7 +83,7 @@ class Project:
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
         tasks = runtime_of(self.jobs).tasks.values()
-        listed = _entries().get(self.alias, {}).get("QUEUES", ())
+        listed = entries().get(self.alias, {}).get("QUEUES", ())
         return sorted({*listed, *(task.defaults.queue for task in tasks)}) or ["default"]
 
     def unknown_tasks(self, queues: Sequence[str]) -> list[str]:
@@ -198,22 +198,13 @@ def project_for(alias: str, options: Mapping[str, Any]) -> Project:
 def project_of(backend: str) -> Project:
     """Return the project of an alias in `TASKS`. The default one needs no entry, and may be that of another backend."""
     if backend in aliases():
-        return project_for(backend, _entries()[backend].get("OPTIONS", {}))
+        return project_for(backend, options_of(backend))
     if backend != DEFAULT_BACKEND:
         raise ConfigurationError(
             f"TASKS has no entry {backend!r} with the BACKEND 'acemq.contrib.django.TaskBackend'; "
             f"add it, or name one of: {', '.join(aliases()) or DEFAULT_BACKEND}"
         )
     return project_for(backend, {})
-
-
-def aliases() -> list[str]:
-    """Return the aliases in `TASKS` whose backend is that of acemq."""
-    if not _entries():
-        return []
-    from acemq.contrib.django.backend import TaskBackend  # That module needs Django's task API.
-
-    return [alias for alias, entry in _entries().items() if issubclass(import_string(entry["BACKEND"]), TaskBackend)]
 
 
 def projects() -> list[Project]:
@@ -226,8 +217,10 @@ def main_project() -> Project:
     return project_of(DEFAULT_BACKEND) if DEFAULT_BACKEND in aliases() else projects()[0]
 
 
-def _entries() -> Mapping[str, Mapping[str, Any]]:
-    return getattr(settings, "TASKS", {})
+def _import_tasks_in_child(backend: str) -> None:
+    project = project_of(backend)
+    project.store.watch_connections()
+    project.import_tasks()
 
 
 def _call_by_path(path: str, *args: object) -> object:

@@ -1,14 +1,23 @@
 """The `App` of a project, which the setting `ACEMQ_APP` names."""
 
 from importlib import import_module
+from typing import Protocol
 
 from django.conf import settings
 
 from acemq.app import App
 from acemq.errors import ConfigurationError
-lazy from acemq.contrib.django.app_database import DjangoDatabase
 
-databases: dict[str, DjangoDatabase] = {}
+
+class AppTables(Protocol):
+    """The tables of an `App` in one of Django's databases, as `migrate` and `flush` use them."""
+
+    def create_tables(self) -> bool: ...
+
+    def empty_tables(self) -> None: ...
+
+
+databases: dict[str, AppTables] = {}
 """The databases of the imported apps, by alias. `migrate` creates their tables."""
 
 

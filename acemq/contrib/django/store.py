@@ -1,6 +1,5 @@
 """The job store of a Django project."""
 
-import sys
 import threading
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
@@ -10,6 +9,7 @@ from django.db import connections, transaction
 
 from acemq._util.aio.no_loop import run_at_once
 from acemq._util.inspection import implements
+from acemq.contrib.django.environment import is_testing
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores import (
@@ -53,11 +53,6 @@ _OF_DATABASES = JobStoreCapabilities(
     push=False,
     max_result=MAX_RESULT_BYTES,
 )
-
-
-def is_testing() -> bool:
-    """Whether Django's test runner or pytest-django has set up its environment."""
-    return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
 
 
 class JobAtomic:

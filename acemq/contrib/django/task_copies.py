@@ -5,7 +5,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, fields
 from typing import Any
 
-from acemq.contrib.django.project import aliases, project_of
+from acemq.contrib.django.entries import aliases
+from acemq.contrib.django.project import project_of
 from acemq.contrib.django.tasks_api import Task
 from acemq.core.clock import SystemClock
 from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall

@@ -31,9 +31,10 @@ from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.ops.base.wording import counted, quoted
-from acemq.ops.facts import format_body, job_facts, state_of
+from acemq.ops.facts import job_facts, state_of
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.job_search import JobQuery, arguments_text, search_jobs, with_plain_arguments
+from acemq.ops.messages.excerpts import format_body
 
 _SHOWN_ID_CHARACTERS = 8
 _CUT = "…\N{WORD JOINER}"

@@ -1,4 +1,4 @@
-"""The list of schedules, the page of one, and the actions run, pause and resume."""
+"""The admin of schedules: their list, their form, and the actions run, pause and resume."""
 
 from datetime import timedelta
 from functools import partial
@@ -28,8 +28,9 @@ from acemq.contrib.django.admin.store_admin import (
     shown,
     split_key,
 )
+from acemq.contrib.django.entries import aliases
 from acemq.contrib.django.models import Job, StoredModel
-from acemq.contrib.django.project import Project, aliases, projects
+from acemq.contrib.django.project import Project, projects
 from acemq.errors import ConfigurationError, ScheduleError
 from acemq.jobs import Actor, Jobs, Misfire, Overlap, ScheduleRecord
 from acemq.jobs.jobs import tasks_of
@@ -41,6 +42,10 @@ from acemq.ops.jobs.schedules import ScheduleReport
 
 HISTORY_ROWS = 20
 _DECLARED = "in code. An edit lasts until a higher version is declared. If you delete it, a worker stores it anew."
+
+_OF_CALL = ("task", "args", "kwargs")
+_OF_EDIT = ("cron", "zone", "enabled", "misfire", "window", "overlap")
+_WIDE = {"class": "vTextField"}
 
 
 async def _run_now(jobs: Jobs, name: str, by: Actor) -> tuple[bool, str]:
@@ -162,12 +167,7 @@ class ScheduleAdmin(StoreAdmin):
         return report.record.unreadable or (shown(report.next_due) if report.record.enabled else "paused")
 
 
-# The form of a schedule. It converts the input, and `Jobs.schedules` checks it.
-
-
-_OF_CALL = ("task", "args", "kwargs")
-_OF_EDIT = ("cron", "zone", "enabled", "misfire", "window", "overlap")
-_WIDE = {"class": "vTextField"}
+# The form
 
 
 class _JsonField(forms.CharField):
@@ -176,7 +176,8 @@ class _JsonField(forms.CharField):
     def __init__(self, kind: type[object], label: str, example: str) -> None:
         widget = forms.Textarea({"rows": 3, "class": "vLargeTextField"})
         super().__init__(label=label, help_text=f"JSON, such as {example}.", required=False, widget=widget)
-        self._kind, self._example = kind, example
+        self._kind = kind
+        self._example = example
 
     def clean(self, value: object) -> object:
         if (text := super().clean(value)) == REDACTED:
@@ -188,6 +189,8 @@ class _JsonField(forms.CharField):
 
 
 class ScheduleForm(forms.Form):
+    """The form of a schedule. It converts the input, and `Jobs.schedules` checks it."""
+
     required_css_class = "required"
 
     name = forms.CharField(widget=forms.TextInput(_WIDE), help_text="Letters, digits, “.”, “_” and “-”.")
@@ -223,7 +226,8 @@ class ScheduleForm(forms.Form):
             tasks = sorted({*tasks, key_of(project, stored.call.task)})
             absent = ("name", *_OF_CALL) if stored.declared else ("name",)
         super().__init__(data, initial=initial)
-        self._project, self._stored = project, stored
+        self._project = project
+        self._stored = stored
         self.fields["task"].choices = [("", "---------"), *((key, key) for key in tasks)]
         for name in absent:
             del self.fields[name]

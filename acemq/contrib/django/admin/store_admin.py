@@ -1,4 +1,7 @@
-"""The base of the admins of jobs and schedules: keys, actions, permissions, and the page for a store that fails."""
+"""The base of the admins whose rows come from a job store in place of a query.
+
+It has their keys, actions, permissions and lists, and the page for a store that fails.
+"""
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -43,6 +46,10 @@ from acemq.ops.base.wording import counted
 REFUSALS = (ConfigurationError, EncodeError, JobError)
 """Errors of a request. All others are errors of the store."""
 
+PAGE_ROWS = 50
+AFTER = "after"
+"""The parameter with the position of a page."""
+
 
 class AdminAct(NamedTuple):
     """An action of the list, and a button of the page."""
@@ -65,7 +72,10 @@ class RecordTable(NamedTuple):
 
 
 class StoreAdmin(admin.ModelAdmin):
-    """The key of a row is its id or name. In any entry of `TASKS` but the first, it begins with the alias and `:`."""
+    """The admin of jobs or of schedules.
+
+    The key of a row is its id or name. In any entry of `TASKS` but the first, it begins with the alias and `:`.
+    """
 
     acts: Mapping[str, AdminAct]
     search_fields = ("id",)
@@ -253,12 +263,7 @@ def shown(value: object) -> object:
     return "" if value is None else value
 
 
-# The admin's list and its filters, with rows from a job store in place of a query.
-
-
-PAGE_ROWS = 50
-AFTER = "after"
-"""The parameter with the position of a page."""
+# The list and its filters
 
 
 class Listing(NamedTuple):

@@ -4,7 +4,7 @@ from argparse import ArgumentParser
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 
-from acemq.contrib.django.project import DEFAULT_BACKEND
+from acemq.contrib.django.entries import DEFAULT_BACKEND
 from acemq.errors import MissingExtraError
 
 
