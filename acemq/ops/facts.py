@@ -1,8 +1,5 @@
 """The facts about one message, outbox record or job, as the commands and the Deck list them."""
 
-import json
-import re
-
 import msgspec
 
 from acemq.jobs.formats.headers import expiry_of, is_reserved, timeout_of
@@ -20,7 +17,6 @@ lazy from acemq.ops.outbox import RetiredRecord
 
 type Facts = list[tuple[str, object]]
 
-MAX_BODY_BYTES = 64 * 1024
 MAX_SHOWN_DEPENDENCIES = 5
 _HOLD_CAUSES: dict[HoldCause, str] = {
     "breaker": "the circuit breaker of its task is open",
@@ -29,7 +25,6 @@ _HOLD_CAUSES: dict[HoldCause, str] = {
     "task_rate": "its task has used up its rate",
     "queue_rate": "its queue has used up its rate limit",
 }
-_BEYOND_ASCII = re.compile(r"[^\x00-\x7e]")
 
 
 def message_facts(message: DeadLetter) -> Facts:
@@ -66,28 +61,6 @@ def record_facts(record: RetiredRecord, max_attempts: int) -> Facts:
         ("content type", record.content_type),
         ("size", f"{record.size:,} bytes"),
     ]
-
-
-def format_body(body: bytes, *, is_ascii: bool = False) -> str:
-    """Return the body as indented JSON, as text or as hex, cut at `MAX_BODY_BYTES`.
-
-    JSON has escapes for invisible characters, or with `is_ascii` for all beyond ASCII, so a copy has the same values.
-    """
-
-    def escaped(found: re.Match[str]) -> str:
-        return found[0] if found[0].isprintable() and not is_ascii else json.dumps(found[0])[1:-1]
-
-    cut = f"\n… and {len(body) - MAX_BODY_BYTES:,} bytes more" if len(body) > MAX_BODY_BYTES else ""
-    part = body[:MAX_BODY_BYTES]
-    if not cut:
-        try:
-            return _BEYOND_ASCII.sub(escaped, msgspec.json.format(part, indent=2).decode())
-        except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
-            pass
-    try:
-        return part.decode() + cut
-    except UnicodeDecodeError:
-        return part.hex(" ", 4) + cut
 
 
 def has_stalled(details: JobDetails) -> bool:

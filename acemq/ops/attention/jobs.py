@@ -1,4 +1,7 @@
-"""Entries about dead jobs, job queues and circuit breakers. Each read is bounded, however many jobs have ended."""
+"""Entries about a job store. Each read is bounded, however many jobs have ended.
+
+They name dead jobs, queues, circuit breakers, schedules, sagas, and jobs that wait for another build.
+"""
 
 import asyncio
 from collections import Counter
@@ -39,9 +42,16 @@ MAX_CHECKED_JOBS = 50
 MAX_JOBS_READ_FOR_GROUPS = 10_000
 MAX_NAMED_GROUPS = 3
 
+MAX_AUDIT_RECORDS = 50
+RECENTLY_LEFT = timedelta(minutes=5)
+"""A worker repeats its record within this time, so an old deploy costs no reads."""
+
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
-    """A part that fails, or is not read in time, is named in an entry `unknown`."""
+    """Return the entries about a job store.
+
+    A part that fails, or is not read in time, is named in an entry `unknown`.
+    """
     store = await opened_store(jobs)
     await store.check()
     now = await store.now()
@@ -152,7 +162,10 @@ def step_for_fault(fault: Fault) -> NextStep:
 
 
 def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:
-    """A queue that is held or has no worker is also late. Only the cause gets an entry."""
+    """Return the entries about a job queue.
+
+    A queue that is held or has no worker is also late. Only the cause gets an entry.
+    """
     name = queue.name
     lag = lag_of(queue, now).runnable
     taken = queue.fetched + queue.running
@@ -207,7 +220,7 @@ def _breaker_entry(breaker: BreakerState) -> Entry:
 
 
 async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
-    """They are listed at any age."""
+    """Return the entries about sagas, which are listed at any age."""
     marked = await jobs.store.page(Place.DEAD, JobFilter(fault=HALF_DONE_FAULT), None, MAX_CHECKED_JOBS)
     newest = await jobs.store.page(Place.DEAD, JobFilter(), None, MAX_CHECKED_JOBS)
     # Versions without sagas bury a cancelled one without that fault.
@@ -225,18 +238,13 @@ async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
     return Findings(tuple(entries))
 
 
-# Entries about jobs that wait for a build that can do them. Workers name some of them in the audit.
-
-
-MAX_RECORDS = 50
-RECENTLY_LEFT = timedelta(minutes=5)
-"""A worker repeats its record within this time, so an old deploy costs no reads."""
-
-
 async def left_findings(store: JobStore, now: datetime) -> Findings:
-    """Return one entry for each task, with one of its jobs."""
+    """Return the entries about jobs that wait for a build that can do them.
+
+    Workers name some of them in the audit. Each task has one entry, with one of its jobs.
+    """
     entries: dict[str, Entry] = {}
-    for record in (await store.audit(None, MAX_RECORDS, LEFT_JOBS)).rows:
+    for record in (await store.audit(None, MAX_AUDIT_RECORDS, LEFT_JOBS)).rows:
         if record.detail in entries or not record.sample or now - record.at > RECENTLY_LEFT:
             continue
         job = await store.get(record.sample[0])

@@ -57,7 +57,7 @@ async def read_overview(
     found = await asyncio.gather(
         *(_read_service(each, apps, limit, check_schedules, waits_in_full, joins_partitions) for each in services)
     )
-    return joined_overview(services, found) if sources.other_services else found[0]
+    return _joined_overview(services, found) if sources.other_services else found[0]
 
 
 async def _read_service(
@@ -130,11 +130,11 @@ def _answer(
     return _SourceAnswer(status, Findings((silence,)))
 
 
-# Joins the attention lists of several services. No I/O.
+# Several services
 
 
-def joined_overview(services: Sequence[Sources], overviews: Sequence[Overview]) -> Overview:
-    """The first service is the one that was asked."""
+def _joined_overview(services: Sequence[Sources], overviews: Sequence[Overview]) -> Overview:
+    """Join the attention lists of several services. The first service is the one that was asked."""
     found = {sources.service: overview for sources, overview in zip(services, overviews, strict=True)}
     entries = [replace(entry, service=name) for name, each in found.items() for entry in each.entries]
     return Overview(
@@ -202,11 +202,14 @@ def _named(sentences: Mapping[str | None, Sequence[str]]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(named))
 
 
-# Entries about the health of processes: what no other entry says, and once for all processes that report it.
+# The health of processes
 
 
 def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry]) -> Iterator[Entry]:
-    """`others`: the rest of the list. So a trouble of a store that was not read is still named here."""
+    """Return what no other entry says about the health of processes, once for all processes that report it.
+
+    `others`: the rest of the list. So a trouble of a store that was not read is still named here.
+    """
     found: dict[tuple[str, str], list[tuple[str, str]]] = {}
     for answer in answers:
         for part in answer.health or ():

@@ -1,4 +1,7 @@
-"""Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address."""
+"""Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address.
+
+A Protobuf body is split into its fields without its class, so those that a service's class lacks are found, too.
+"""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -13,6 +16,9 @@ from acemq.jobs.tasks.arguments import from_stored
 
 MIN_CHARACTERS = 4
 MIN_DIGITS = 8
+
+MAX_PROTOBUF_DEPTH = 100
+"""Protobuf itself reads no deeper."""
 
 
 class Mention:
@@ -63,7 +69,7 @@ class PayloadReader:
 
     def __init__(self, *codecs: Codecs) -> None:
         self._readers = [Reader(each, object) for each in (*codecs, Codecs.default())]
-        self._of_protobuf = [(each, Reader(each, object)) for each in codecs if has_protobuf(each)]
+        self._of_protobuf = [(each, Reader(each, object)) for each in codecs if _has_protobuf(each)]
         self.unreadable = 0
         """The number of payloads that were neither decoded nor plain text."""
 
@@ -72,14 +78,14 @@ class PayloadReader:
             with suppress(DecodeError):
                 if not isinstance(value := await reader.read_async(body, content_type), bytes):
                     return value
-        if content_type is None and is_text(body):
+        if content_type is None and _is_text(body):
             return body
         for codecs, reader in self._of_protobuf:
             with suppress(DecodeError):
                 is_meant = codecs.can_decode(content_type)
-                if is_meant and (fields := fields_in(await reader.unwrapped(body, content_type))) is not None:
+                if is_meant and (fields := _fields_in(await reader.unwrapped(body, content_type))) is not None:
                     return fields
-        if not is_text(body):
+        if not _is_text(body):
             self.unreadable += 1
         return body
 
@@ -91,19 +97,15 @@ class PayloadReader:
             return payload
 
 
-# Splits a Protobuf body into its fields without its class, so it also finds those that a service's class lacks.
+# Protobuf bodies
 
 
-MAX_DEPTH = 100
-"""Protobuf itself reads no deeper."""
-
-
-def has_protobuf(codecs: Codecs) -> bool:
+def _has_protobuf(codecs: Codecs) -> bool:
     """Whether one of the codecs reads Protobuf, also within an encryption."""
     return codecs.reads_protobuf or any(isinstance(each.without_io, ProtobufCodec) for each in codecs.acemq_ciphers)
 
 
-def fields_in(body: bytes) -> list[object] | None:
+def _fields_in(body: bytes) -> list[object] | None:
     """Return the values of all fields, also of nested messages. `None`: the body is not Protobuf."""
     try:
         fields = _split(split_place(body)[1] if body.startswith(b"\0") else body)
@@ -112,7 +114,7 @@ def fields_in(body: bytes) -> list[object] | None:
     return None if fields is None else list(_values(fields, 0))
 
 
-def is_text(body: bytes) -> bool:
+def _is_text(body: bytes) -> bool:
     return "".join(body.decode(errors="surrogateescape").split()).isprintable()
 
 
@@ -123,7 +125,7 @@ def _values(fields: Any, depth: int) -> Iterator[object]:
             nested = None if isinstance(data, int) or _begins_with_word(data) else _split(data)
         else:
             nested = data  # a group of proto2
-        if nested is not None and depth < MAX_DEPTH:
+        if nested is not None and depth < MAX_PROTOBUF_DEPTH:
             yield from _values(nested, depth + 1)
 
 
@@ -132,7 +134,7 @@ def _begins_with_word(data: bytes) -> bool:
 
     A nested message may happen to be text, too. The tag of its field 1 is a line break.
     """
-    return is_text(data) and data.decode()[:1].isalnum()
+    return _is_text(data) and data.decode()[:1].isalnum()
 
 
 def _split(message: bytes) -> Any:

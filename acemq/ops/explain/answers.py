@@ -1,4 +1,8 @@
-"""Makes an explanation of what the sources have found. No I/O."""
+"""Makes an explanation of what the sources have found. No I/O.
+
+A tree may lack parts although each source has answered, because only its outbox record links a message to its cause. A
+claim outlives that record, and a tree of claims looks done.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -24,6 +28,16 @@ OUT_OF_SIGHT_TEXT = (
 )
 OWN_ID_TEXT = "A handled message of another service is found only by its own id, or in a search of both services."
 
+_ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
+_MAX_NAMES = 3
+_NOUNS = ("dead letter", "duplicate", DISCARDED_REPEAT)
+NO_BEGINNING_TEXT = (
+    "No outbox record is known to begin this tree, so parts may be missing. "
+    "An outbox deletes a published record after a time."
+)
+JOB_SENDS_TEXT = "A job passes no id to the messages that it sends, so these may be missing."
+BATCH_SENDS_TEXT = "A batch handler passes no id to the messages that it sends, so these may be missing."
+
 
 def claim_keys_of(text: str, rows: Sequence[MessageRow], receivers: Receivers) -> set[str]:
     """Return the keys of all claims that could belong to the tree."""
@@ -35,7 +49,7 @@ def claim_keys_of(text: str, rows: Sequence[MessageRow], receivers: Receivers) -
 def explanation_of(
     id: str, results: Sequence[SourceResult], statuses: Mapping[str | None, Sequence[SourceStatus]], evidence: Evidence
 ) -> Explanation:
-    """`statuses`: those of the sources of each service."""
+    """Make the explanation. `statuses`: those of the sources of each service."""
     rows = [row for each in results for row in each.rows]
     branches = [branch_of(message, evidence, id) for message in _with_claimed(id, rows, evidence)]
     events = [*(event for each in results for event in each.events), *_events_of_claims(branches)]
@@ -118,16 +132,13 @@ def silence_note(service: str | None, source: SourceStatus) -> str:
     return f"The {source.name}{owner} has not answered: {source.detail}"
 
 
-# The answer of an explanation in two sentences.
-
-
-_ORDER = ("stopped", "under way", "dropped", "unknown", "done", "not reached")
-_MAX_NAMES = 3
-_NOUNS = ("dead letter", "duplicate", DISCARDED_REPEAT)
+# The heading: the answer in two sentences
 
 
 def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: Collection[str] = ()) -> Standing:
-    """Work that has stopped comes before work that is under way or has ended.
+    """Return the answer.
+
+    Work that has stopped comes before work that is under way or has ended.
 
     `unsearched`: notes on places that were not searched. `missing`: reasons why the tree may have further parts.
     """
@@ -143,7 +154,8 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
         more = f", and stopped in {counted(others, 'other part')}" if others else ""
         return Standing("stopped", latest.summary + more, latest.at)
     doubt = _doubt(level, unsearched, missing)
-    text, link = latest.summary, "and" if ", but " in latest.summary else "but"
+    text = latest.summary
+    link = "and" if ", but " in latest.summary else "but"
     has_done = any(each.level == "done" for each in reached)
     if level == "done" and len(parts) == 1 and parts[0].kind == "job" and parts[0].outcome:
         text = parts[0].outcome.summary
@@ -153,7 +165,8 @@ def heading_of(parts: Sequence[TreePart], unsearched: Collection[str], missing: 
         text = "Handled"
     elif level == "unknown" and has_done and all(each.state != "other body" for each in worst):
         start = "No end" if doubt else "Done, except that no end"
-        text, link = f"{start} is recorded for {_unknown_among(parts)}", "and"
+        text = f"{start} is recorded for {_unknown_among(parts)}"
+        link = "and"
     elif latest.state == "delayed" and has_done and not doubt and all(each.level != "unknown" for each in reached):
         text = f"Done so far, with {counted(len(worst), 'part')} due later"
     if doubt:
@@ -195,17 +208,7 @@ def _recency(outcome: PartOutcome) -> tuple[bool, datetime]:
     return outcome.stop is not None, outcome.at or datetime.min.replace(tzinfo=UTC)
 
 
-# Why a tree may lack parts although each source has answered. No I/O.
-#
-# Only its outbox record links a message to its cause. A claim outlives that record, and a tree of claims looks done.
-
-
-NO_BEGINNING_TEXT = (
-    "No outbox record is known to begin this tree, so parts may be missing. "
-    "An outbox deletes a published record after a time."
-)
-JOB_SENDS_TEXT = "A job passes no id to the messages that it sends, so these may be missing."
-BATCH_SENDS_TEXT = "A batch handler passes no id to the messages that it sends, so these may be missing."
+# Missing parts
 
 
 def lacks_beginning(

@@ -1,4 +1,9 @@
-"""The part of a history that an outbox knows."""
+"""The part of a history that the records of an outbox tell.
+
+No index has the ids in the headers, because a healthy message must not pay for one. So the search reads the table in
+windows, and keeps what it has found when its time is over. The effects of a message were written after it, and mostly
+soon. So the search goes forward from the record of an id. For any other text, it goes back from the newest record.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Collection, Iterable, Iterator, Sequence
@@ -42,6 +47,10 @@ from acemq.stores.outbox import (
     is_unconfirmed,
 )
 
+WINDOW_RECORDS = 50_000
+MAX_RECORDS = 200
+"""Most records of one tree. Of a key, only `MAX_MATCHES` are followed."""
+
 
 async def result_of_record(outbox: NamedOutbox, id: str) -> SourceResult:
     """Return the history of the record with this id."""
@@ -54,7 +63,10 @@ async def result_of_record(outbox: NamedOutbox, id: str) -> SourceResult:
 
 
 def result_of_records(outbox: NamedOutbox, found: Sequence[tuple[OutboxRecord, datetime | None]]) -> SourceResult:
-    """`found`: records, each with the time at which it was published or discarded."""
+    """Return the history of several records.
+
+    `found`: records, each with the time at which it was published or discarded.
+    """
     where = f"outbox {outbox.name}"
     events = list[Event]()
     rows = list[MessageRow]()
@@ -135,16 +147,7 @@ def _events_of_record(
         yield Event(ended_at, "published", where, f"after {failures}" if record.attempts else "")
 
 
-# Follows an id from record to record of one outbox.
-#
-# No index has the ids in the headers, because a healthy message must not pay for one. So the search reads the table in
-# windows, and keeps what it has found when its time is over. The effects of a message were written after it, and mostly
-# soon. So the search goes forward from the record of an id. For any other text, it goes back from the newest record.
-
-
-WINDOW_RECORDS = 50_000
-MAX_RECORDS = 200
-"""Most records of one tree. Of a key, only `MAX_MATCHES` are followed."""
+# The search from record to record
 
 
 class OutboxSearch:
@@ -365,10 +368,12 @@ async def _backward(store: OutboxTable, before: int | None) -> AsyncIterator[ran
         yield range(before, last + 1)
 
 
-# The part of a history that the audit knows: who has corrected a dead letter. Its outbox record keeps the old body.
+# Corrections
 
 
 class FoundCorrections(NamedTuple):
+    """Who has corrected a dead letter, according to the audit. Its outbox record keeps the old body."""
+
     acts: Sequence[AuditRecord] = ()
     """The newest first. The sample of each is the id with which its message has gone on."""
     result: SourceResult = SourceResult(source="job store", looked=())

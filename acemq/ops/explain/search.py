@@ -123,14 +123,16 @@ def _leads(text: str, services: Sequence[ServiceSearch]) -> Leads:
     return Leads(text, ids, correlations, queues, began_at)
 
 
-# Asks the sources of one service, and keeps what they have found.
-
-
 class ServiceSearch:
-    """Each method is a stage of the search. A source that has not answered in `begin` is not asked again."""
+    """Asks the sources of one service, and keeps what they have found.
+
+    Each method is a stage of the search. A source that has not answered in `begin` is not asked again.
+    """
 
     def __init__(self, sources: Sources, id: str, within: timedelta) -> None:
-        self.sources, self._id, self._within = sources, id, within
+        self.sources = sources
+        self._id = id
+        self._within = within
         self.outboxes: list[OutboxSearch] = []
         self.claims = FoundClaims({}, (), SourceResult(source="outbox", looked=()))
         self.corrections = FoundCorrections()
@@ -182,7 +184,9 @@ class ServiceSearch:
 
     async def begin(self) -> None:
         """Ask each source for the id itself."""
-        sources, id, within = self.sources, self._id, self._within
+        sources = self.sources
+        id = self._id
+        within = self._within
         outboxes, broker, job_store = await asyncio.gather(
             read_outboxes(sources, partial(result_of_record, id=id), within),
             read_broker(sources, within, waits_in_full=False),
@@ -203,7 +207,9 @@ class ServiceSearch:
 
     async def search_broker(self, leads: Callable[[], Leads], receivers: Receivers, by: Actor | None) -> None:
         """`leads` returns what has been found so far, which each question adds to. `by`: see `results_of_processes`."""
-        sources, survey, within = self.sources, self._survey, self._within
+        sources = self.sources
+        survey = self._survey
+        within = self._within
         if sources.broker is None and self.outboxes:
             self._note("broker", "No broker is named, so dead letters were not searched.")
         if sources.broker is not None and survey is not None:

@@ -32,6 +32,9 @@ from acemq.ops.jobs.jobs import list_jobs
 
 type JobVerb = Literal["cancel", "requeue", "purge"]
 
+_JOBS_PER_CALL = 50
+_JOB_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+
 
 class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
     """The jobs of a bulk act. An empty filter raises `ConfigurationError`: all jobs need `everything`."""
@@ -267,15 +270,10 @@ def _position(job: JobRecord) -> tuple[datetime, str]:
     return job.finished_at or job.created_at, job.id
 
 
-# Finds the jobs whose ends or results unfinished jobs may still ask for, so that a deletion can spare them.
-
-
-_JOBS_PER_CALL = 50
-_JOB_ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-
-
 async def ids_referred_to(jobs: Jobs, call_seconds: float | None) -> set[str]:
-    """Return the ids in the dependencies, arguments and steps of all unfinished jobs.
+    """Find the jobs whose ends or results unfinished jobs may still ask for, so that a deletion can spare them.
+
+    Return the ids in the dependencies, arguments and steps of all unfinished jobs.
 
     A workflow records the ids of its children as plain text, so these are found without its codec.
     """

@@ -1,6 +1,8 @@
-"""A body in one line, and the key of a message, by which an operator recognises it. Nothing is decrypted."""
+"""The text by which an operator recognises a message: its body or its key. Nothing is decrypted."""
 
 import codecs
+import json
+import re
 from contextlib import suppress
 
 import msgspec
@@ -12,11 +14,12 @@ from acemq.core import headers as h
 from acemq.core.headers import Headers
 from acemq.core.marks import without_marks
 from acemq.ops.base.wording import counted
-from acemq.ops.facts import format_body
 
+MAX_BODY_BYTES = 64 * 1024
 MAX_EXCERPT_CHARACTERS = 200
 _MAX_READ_BYTES = 4 * MAX_EXCERPT_CHARACTERS
 ENCRYPTED_TEXT = "(encrypted)"
+_BEYOND_ASCII = re.compile(r"[^\x00-\x7e]")
 
 
 def excerpt(body: bytes, content_type: str | None) -> str:
@@ -37,6 +40,28 @@ def whole_body(body: bytes, content_type: str | None, *, is_cut: bool = False) -
     """Return a body as the page of a dead letter shows it, or the description of a hidden one."""
     rest = "\n… and the rest, which the dead letter will have" if is_cut else ""
     return _describe_hidden(body, content_type) or format_body(body.removeprefix(INLINE)) + rest or "(empty)"
+
+
+def format_body(body: bytes, *, is_ascii: bool = False) -> str:
+    """Return the body as indented JSON, as text or as hex, cut at `MAX_BODY_BYTES`.
+
+    JSON has escapes for invisible characters, or with `is_ascii` for all beyond ASCII, so a copy has the same values.
+    """
+
+    def escaped(found: re.Match[str]) -> str:
+        return found[0] if found[0].isprintable() and not is_ascii else json.dumps(found[0])[1:-1]
+
+    cut = f"\n… and {len(body) - MAX_BODY_BYTES:,} bytes more" if len(body) > MAX_BODY_BYTES else ""
+    part = body[:MAX_BODY_BYTES]
+    if not cut:
+        try:
+            return _BEYOND_ASCII.sub(escaped, msgspec.json.format(part, indent=2).decode())
+        except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
+            pass
+    try:
+        return part.decode() + cut
+    except UnicodeDecodeError:
+        return part.hex(" ", 4) + cut
 
 
 def shortened(text: str) -> str:

@@ -18,6 +18,12 @@ from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
 MAX_QUEUES = 1_000
 """Largest number of queues in one call."""
 
+MAX_CALLS = 64
+"""Counts at one time. A transport ends those that have begun, also if their caller has left."""
+MAX_DATABASE_CALLS = 400
+"""Most counts at one time on a transport with transactions, which makes them in one statement."""
+MISSING_KEPT_SECONDS = 60.0
+
 
 class QueueSummary(msgspec.Struct, frozen=True):
     """Depths of one queue, as the broker has them now."""
@@ -143,21 +149,15 @@ def consumed_queues(topology: Topology | None) -> list[str]:
     return [name for name in dict.fromkeys(queues) if not name.endswith(DEAD_LETTER_SUFFIXES) and ".retry." not in name]
 
 
-# Counts many queues at the same time, each with its dead-letter queue and its parked messages.
-
-
-MAX_CALLS = 64
-"""Counts at one time. A transport ends those that have begun, also if their caller has left."""
-MAX_DATABASE_CALLS = 400
-"""Most counts at one time on a transport with transactions, which makes them in one statement."""
-MISSING_KEPT_SECONDS = 60.0
-
 _missing: WeakKeyDictionary[object, dict[tuple[str, int], float]] = WeakKeyDictionary()
 """The time at which each connection found a `.dlq` or `.parked` missing, by its name and its queue's consumers."""
 
 
 class DepthReader:
-    """One reading of a broker. It leaves the cache of `mq.stats()` alone."""
+    """Counts many queues at the same time, each with its dead-letter queue and its parked messages.
+
+    It serves one reading of a broker, and leaves the cache of `mq.stats()` alone.
+    """
 
     def __init__(self, mq: Connection) -> None:
         self._runtime = runtime_of(mq)

@@ -38,6 +38,13 @@ _STORES: dict[str, type[Any]] = {
     "held": DbHeldStore,
 }
 
+_SEQUENCES = sa.text(
+    "SELECT attname::text, sequence "
+    "FROM pg_attribute, pg_get_serial_sequence(attrelid::regclass::text, attname::text) AS sequence "
+    "WHERE attrelid = to_regclass(:table) AND attnum > 0 AND NOT attisdropped "
+    "AND has_sequence_privilege(sequence, 'SELECT') AND has_table_privilege(attrelid, 'SELECT')"
+)
+
 
 class TableOwner(Protocol):
     """The transport or a store."""
@@ -162,7 +169,7 @@ async def _behind_in(owner: TableOwner) -> str:
     engine = owner.location.engine
     # Only the transport has no engine. Its URL alone would lack `tls=` and `credentials=`.
     read = cast("Any", owner).read if engine is None else partial(run_transaction, engine, nullcontext)
-    return await sequences_behind(read, add_tables([owner], MetaData()))
+    return await _sequences_behind(read, add_tables([owner], MetaData()))
 
 
 def _database_of(owner: TableOwner) -> str:
@@ -177,21 +184,15 @@ def _message_tables(transport: Any) -> TableOwner:
     return cast("TableOwner", transport.message_tables)
 
 
-# Finds the sequences of PostgreSQL that are behind their tables, as after a move by logical replication.
-#
-# That copies rows, but no sequences. New rows then get lower numbers than waiting ones, and so pass them.
+# Sequences
 
 
-_SEQUENCES = sa.text(
-    "SELECT attname::text, sequence "
-    "FROM pg_attribute, pg_get_serial_sequence(attrelid::regclass::text, attname::text) AS sequence "
-    "WHERE attrelid = to_regclass(:table) AND attnum > 0 AND NOT attisdropped "
-    "AND has_sequence_privilege(sequence, 'SELECT') AND has_table_privilege(attrelid, 'SELECT')"
-)
+async def _sequences_behind(read: Callable[[Work[list[str]]], Awaitable[list[str]]], tables: Sequence[sa.Table]) -> str:
+    """Find the sequences of PostgreSQL that are behind their tables, as after a move by logical replication.
 
+    That copies rows, but no sequences. New rows then get lower numbers than waiting ones, and so pass them.
 
-async def sequences_behind(read: Callable[[Work[list[str]]], Awaitable[list[str]]], tables: Sequence[sa.Table]) -> str:
-    """Return a sentence with the statements that move them on. It is empty if none is behind, or may be read.
+    Return a sentence with the statements that move them on. It is empty if none is behind, or may be read.
 
     `read` runs a function on a connection of the owner of the tables.
     """

@@ -1,4 +1,4 @@
-"""An operator's work on a topology."""
+"""The work behind the commands of `acemq topology`."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,7 +19,8 @@ from acemq.ops.messages.queues import consumed_queues
 lazy from acemq.app.parts import Part
 lazy from acemq.jobs import Jobs
 
-# The plan of a topology, with all that a running service needs on a broker which another team runs.
+_MAX_NAMES = 10
+"""Largest number of names in a sentence."""
 
 
 class PlanWithNeeds(NamedTuple):
@@ -57,13 +58,6 @@ def _with_helpers(mq: AceMQ, topology: Topology, parts: Sequence[Part]) -> Topol
     return merge_latest(merge_latest(union(undeclared), union(helpers)), topology)
 
 
-# Finds the objects that an interrupted or failed `topology apply` has created.
-
-
-MAX_NAMES = 10
-"""Largest number of names in a sentence."""
-
-
 class ApplyOutcome(msgspec.Struct, frozen=True):
     """State of the objects that were missing before, as a second look at the broker shows it."""
 
@@ -90,19 +84,16 @@ def outcome_between(before: Plan, now: Plan) -> ApplyOutcome:
             else:
                 state = "made"
             found[state].append(_name(finding))
-    return ApplyOutcome(*map(tuple, found.values()))
+    return ApplyOutcome(tuple(found["made"]), tuple(found["missing"]), tuple(found["unknown"]))
 
 
 def _join_names(names: Sequence[str]) -> str:
-    more = f" and {len(names) - MAX_NAMES:,} more" if len(names) > MAX_NAMES else ""
-    return f"{', '.join(names[:MAX_NAMES])}{more}"
+    more = f" and {len(names) - _MAX_NAMES:,} more" if len(names) > _MAX_NAMES else ""
+    return f"{', '.join(names[:_MAX_NAMES])}{more}"
 
 
 def _name(finding: Finding) -> str:
     return f"{finding.kind} {finding.name}"
-
-
-# Removes a binding for an operator.
 
 
 async def unbind(
