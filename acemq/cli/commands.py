@@ -37,7 +37,7 @@ lazy from acemq.ops.messages import looks, queues, replays
 lazy from acemq.ops.messages.dead_letters import force_warning
 lazy from acemq.ops.messages.replays import ReplayRequest
 lazy from acemq.ops.setup import doctor as doctors
-lazy from acemq.ops.setup.doctor import table_row
+lazy from acemq.ops.setup.capabilities import table_row
 lazy from acemq.ops.setup.topology import outcome_between, plan_with_needs
 lazy from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 
@@ -131,8 +131,6 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
         output.line("None of these queues has a .dlq or a .parked.")
 
 
-dlq.registered_commands += dead_letters.commands.registered_commands
-dlq.registered_commands += dead_letters.commands.registered_commands
 dlq.registered_commands += dead_letters.commands.registered_commands
 
 

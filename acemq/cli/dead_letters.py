@@ -36,12 +36,14 @@ lazy from acemq.ops.messages.bodies import MessageBody, is_json, unknown_fields_
 lazy from acemq.ops.messages.dead_letters import DeadLetter
 lazy from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, MessageFault
 
-# `acemq dlq show`: the faults of a queue, its first messages, or one message.
-
-
 commands = typer.Typer()
 
 LISTED_ROWS = 20
+
+MAX_COMPARED_BYTES = 256 * 1024
+MAX_COMPARED_LINES = 5_000
+EXCERPT_BYTES = 160
+_UNCHANGED = "The body is unchanged."
 
 
 @command(
@@ -188,63 +190,7 @@ def _show_dead_letter(message: dead_letters.DeadLetter, body: bytes, output: Out
     output.body(body)
 
 
-# `acemq dlq purge`: deletes dead-lettered and parked messages.
-
-
-@command(
-    commands,
-    "purge",
-    example="acemq dlq purge orders.dlq --where type=order.tested",
-    codes="0, 2, 3, 4, 5",
-    note="The other messages are fetched and requeued to their places.",
-    without=["topology"],
-)
-def purge_messages(
-    broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(description=SOURCE_HELP)],
-    where: Where = None,
-    older_than: Annotated[
-        timedelta | None,
-        typer.Option(
-            parser=duration,
-            metavar="TIME",
-            description="Only messages that have failed longer ago than this. If that time is unknown, the sending "
-            "counts.",
-        ),
-    ] = None,
-    dry_run: DryRun = False,
-    yes: Yes = False,
-    by: By = None,
-) -> None:
-    """Delete dead-lettered or parked messages for good."""
-    output = broker.output
-    selection = bulk_messages.MessageSelection(source, tuple(where or ()), older_than=older_than)
-    actor = operator(by)
-    # This connection is closed before the question, so that none stays open while the operator decides.
-    with search_progress(output):
-        preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
-    rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
-    if preview.hidden:
-        output.line(f"{preview.hidden:,} not read: {looks.HIDDEN}.")
-    bulk.agree(output, preview, "message", ("ID", "TYPE", "ERROR"), rows, dry_run=dry_run, yes=yes)
-
-    def act(pace: Pace) -> BulkResult:
-        return broker.run_audited(
-            lambda mq, jobs: bulk_messages.purge(mq, selection, preview.scope, by=actor, pace=pace, jobs=jobs)
-        )
-
-    result = bulk.carry_out(output, f"purge {source}", preview.scope.most, broker.timeout, act)
-    reasons = {**bulk_messages.SKIP_REASONS, "gone": "no longer in the queue"}
-    bulk.report(output, result, "message", "deleted", reasons, more=preview.more)
-
-
-# `acemq dlq correct`: replays one dead letter with another body.
-
-
-MAX_COMPARED_BYTES = 256 * 1024
-MAX_COMPARED_LINES = 5_000
-EXCERPT_BYTES = 160
-_UNCHANGED = "The body is unchanged."
+# `acemq dlq correct`
 
 
 @command(
@@ -323,3 +269,53 @@ def _changes(before: bytes, after: bytes) -> list[str]:
 
 def _indented(text: bytes) -> str:
     return (msgspec.json.format(text) if is_json(text) else text).decode()
+
+
+# `acemq dlq purge`
+
+
+@command(
+    commands,
+    "purge",
+    example="acemq dlq purge orders.dlq --where type=order.tested",
+    codes="0, 2, 3, 4, 5",
+    note="The other messages are fetched and requeued to their places.",
+    without=["topology"],
+)
+def purge_messages(
+    broker: BrokerAccess,
+    source: Annotated[str, typer.Argument(description=SOURCE_HELP)],
+    where: Where = None,
+    older_than: Annotated[
+        timedelta | None,
+        typer.Option(
+            parser=duration,
+            metavar="TIME",
+            description="Only messages that have failed longer ago than this. If that time is unknown, the sending "
+            "counts.",
+        ),
+    ] = None,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    by: By = None,
+) -> None:
+    """Delete dead-lettered or parked messages for good."""
+    output = broker.output
+    selection = bulk_messages.MessageSelection(source, tuple(where or ()), older_than=older_than)
+    actor = operator(by)
+    # This connection is closed before the question, so that none stays open while the operator decides.
+    with search_progress(output):
+        preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
+    rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
+    if preview.hidden:
+        output.line(f"{preview.hidden:,} not read: {looks.HIDDEN}.")
+    bulk.agree(output, preview, "message", ("ID", "TYPE", "ERROR"), rows, dry_run=dry_run, yes=yes)
+
+    def act(pace: Pace) -> BulkResult:
+        return broker.run_audited(
+            lambda mq, jobs: bulk_messages.purge(mq, selection, preview.scope, by=actor, pace=pace, jobs=jobs)
+        )
+
+    result = bulk.carry_out(output, f"purge {source}", preview.scope.most, broker.timeout, act)
+    reasons = {**bulk_messages.SKIP_REASONS, "gone": "no longer in the queue"}
+    bulk.report(output, result, "message", "deleted", reasons, more=preview.more)

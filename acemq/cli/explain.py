@@ -1,4 +1,4 @@
-"""The command `acemq explain`."""
+"""The command `acemq explain`, which draws an explanation as a tree."""
 
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
@@ -26,6 +26,15 @@ lazy from acemq.ops.explain.parts import all_parts
 lazy from acemq.ops.processes.stopped_messages import AS_SENT_TEXT, UNREAD_BODY_TEXT
 
 commands = typer.Typer()
+
+MAX_NAME_CHARACTERS = 40
+MIN_PAYLOAD_CHARACTERS = 20
+"""With less room beside the other columns, a payload gets a line of its own."""
+MIN_REMARK_CHARACTERS = 36
+"""The length of an id that acemq makes."""
+_GAP = "  "
+_STYLES = {"stopped": "bold red", "under way": "cyan", "dropped": "yellow", "done": "green", "not reached": "dim"}
+_ASCII_GUIDES = str.maketrans("├└─│", "|`-|")
 
 
 @command(
@@ -144,17 +153,7 @@ def _as_json(part: TreePart, access: ServicesAccess) -> dict[str, object]:
     return fields | {"parts": [_as_json(each, access) for each in part.parts]}
 
 
-# Draws the tree of an explanation as lines of text.
-
-
-MAX_NAME_CHARACTERS = 40
-MIN_PAYLOAD_CHARACTERS = 20
-"""With less room beside the other columns, a payload gets a line of its own."""
-MIN_REMARK_CHARACTERS = 36
-"""The length of an id that acemq makes."""
-_GAP = "  "
-_STYLES = {"stopped": "bold red", "under way": "cyan", "dropped": "yellow", "done": "green", "not reached": "dim"}
-_ASCII_GUIDES = str.maketrans("├└─│", "|`-|")
+# The tree as lines of text
 
 
 class _Row(NamedTuple):

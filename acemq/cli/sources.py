@@ -1,4 +1,7 @@
-"""Lets a command work on all sources of a service at once."""
+"""Lets a command work on all sources of one service, or of several.
+
+`overview`, `explain` and `deck` take `--app` more than once.
+"""
 
 import asyncio
 import re
@@ -44,6 +47,9 @@ SourceLimit = Annotated[
         description="Longest wait for a source. Default: 3s.",
     ),
 ]
+
+_PLAIN_NAME = re.compile(r"\w[\w.-]*")
+"""Such a name fits into an address of the Deck."""
 
 
 class SourcesAccess(Access):
@@ -155,7 +161,7 @@ class SourcesAccess(Access):
         return connection
 
 
-# Lets `overview`, `explain` and `deck` take `--app` more than once.
+# Several services
 
 
 ProgramNames = Annotated[
@@ -167,9 +173,6 @@ ProgramNames = Annotated[
         "services.",
     ),
 ]
-
-_PLAIN_NAME = re.compile(r"\w[\w.-]*")
-"""Such a name fits into an address of the Deck."""
 
 
 class ServicesAccess(SourcesAccess):

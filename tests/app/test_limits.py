@@ -12,7 +12,7 @@ import typer
 import acemq
 from acemq import DbJobStore, Topology
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.run.command import size
+from acemq.cli.run.arguments import size
 from acemq.jobs import Jobs
 from tests.app.conftest import Start, write
 from tests.app.job_ends import ends_of

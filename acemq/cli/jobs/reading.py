@@ -45,6 +45,8 @@ OfError = Annotated[
     typer.Option("--where", metavar="error~TEXT", description="Only dead jobs whose error contains this text."),
 ]
 
+MAX_DETAIL_CHARACTERS = 200
+
 
 @command(commands, "ls", example="acemq jobs ls --dead --queue reports")
 def list_jobs(
@@ -189,7 +191,7 @@ def show_job(
     output.table(("JOB", job.id), job_facts(found))
     output.line()
     if found.timeline:
-        show_timeline(found.timeline, output)
+        _show_timeline(found.timeline, output)
         output.line()
     output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in found.history])
     if traceback := job.traceback or traceback_of(found.timeline):
@@ -218,13 +220,10 @@ def list_attempts(store: StoreAccess, id: JobId) -> None:
     )
 
 
-# The timeline of a workflow as a table.
+# The timeline of a workflow as a table
 
 
-MAX_DETAIL_CHARACTERS = 200
-
-
-def show_timeline(entries: Sequence[TimelineEntry], output: Output) -> None:
+def _show_timeline(entries: Sequence[TimelineEntry], output: Output) -> None:
     rows = entries if output.wide else folded(entries)
     columns = ("TIME", "WHAT", "STATE", "ATTEMPTS", "DETAIL")
     output.table(columns, [_timeline_row(each, is_whole=output.wide) for each in rows], right=("ATTEMPTS",))

@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from acemq._drivers import django
-from acemq.cli.run import command
+from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.errors import ConfigurationError
 lazy from acemq.app import App, Run, program_of
@@ -26,24 +26,24 @@ def work(
     concurrency: Annotated[
         int, typer.Option(metavar="N", description="Jobs that run at once in a process.", ge=1)
     ] = 10,
-    drain: command.Drain = None,
-    kill_after: command.KillAfter = None,
+    drain: arguments.Drain = None,
+    kill_after: arguments.KillAfter = None,
     until_idle: Annotated[
         bool, typer.Option("--until-idle", description="End when no job runs and none can start now.")
     ] = False,
     volatile: Annotated[
         bool, typer.Option("--volatile", description="Accept a store that loses its jobs when this process ends.")
     ] = False,
-    log_format: command.Format = None,
-    health_port: command.HealthPort = None,
-    metrics_port: command.MetricsPort = None,
-    host: command.Host = None,
-    processes: command.ProcessCount = 1,
-    reload: command.Reload = False,
-    parent: command.ParentSocket = None,
-    number: command.ProcessNumber = 0,
-    max_jobs: command.MaxJobs = None,
-    max_memory: command.MaxMemory = None,
+    log_format: arguments.Format = None,
+    health_port: arguments.HealthPort = None,
+    metrics_port: arguments.MetricsPort = None,
+    host: arguments.Host = None,
+    processes: arguments.ProcessCount = 1,
+    reload: arguments.Reload = False,
+    parent: arguments.ParentSocket = None,
+    number: arguments.ProcessNumber = 0,
+    max_jobs: arguments.MaxJobs = None,
+    max_memory: arguments.MaxMemory = None,
 ) -> None:
     """Run jobs until SIGTERM or Ctrl-C. Running jobs finish; a second signal cancels them."""
 

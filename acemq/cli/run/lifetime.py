@@ -1,4 +1,7 @@
-"""The life of a worker's process: signals stop its `App` within one time limit, and the result is its exit code."""
+"""The life of a worker's process: signals stop its `App` within one time limit, and the result is its exit code.
+
+After that limit the process is ended, even if Python would wait longer for its threads.
+"""
 
 import asyncio
 import atexit
@@ -31,6 +34,11 @@ TURN_LIMIT = timedelta(seconds=1)
 """Time by which a stop may exceed its limit. Then the event loop must be blocked, and the process is ended."""
 LAST_WRITES_LIMIT = timedelta(seconds=1.5)
 """Further time for a job store to record the last outcomes, if the event loop is not blocked."""
+
+EXIT_SECONDS = 0.3
+"""Seconds after the time limit in which Python may still exit by itself."""
+LOG_SECONDS = 0.5
+"""Seconds to wait for the last log line. Logging itself may be blocked."""
 
 
 class Lifetime:
@@ -158,15 +166,6 @@ class HandlerTasks:
 
 def _make_task(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Any], **options: Any) -> asyncio.Task[Any]:
     return asyncio.Task(work, loop=loop, **options)
-
-
-# Ends the process of a worker after its time limit, even if Python would wait longer for its threads.
-
-
-EXIT_SECONDS = 0.3
-"""Seconds after the time limit in which Python may still exit by itself."""
-LOG_SECONDS = 0.5
-"""Seconds to wait for the last log line. Logging itself may be blocked."""
 
 
 class ForcedEnd:

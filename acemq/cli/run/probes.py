@@ -1,4 +1,7 @@
-"""The health checks of a worker: is it live, is it ready, and can it do its work?"""
+"""The health checks of a worker: is it live, is it ready, and can it do its work?
+
+A thread serves them over HTTP, so they are answered while a module or a handler computes.
+"""
 
 import asyncio
 import json
@@ -23,6 +26,11 @@ ANSWER_LIMIT = timedelta(seconds=3)
 
 type Answer = tuple[bool, Mapping[str, object]]
 
+REQUEST_SECONDS = 5.0
+"""Longest wait for a request on an open connection."""
+PREFIX = "/health/acemq"
+"""Path of the same answers in a web application."""
+
 
 class Probes(Protocol):
     """Answers of the paths `/live`, `/ready` and `/health`. Each call comes from a thread of its own."""
@@ -41,7 +49,8 @@ class RunProbes:
         """`on_turn` is called on the event loop, once a second while that turns."""
         self._run: Run | None = None
         self._turned_at: float | None = None
-        self._signals, self._on_turn = signals, on_turn
+        self._signals = signals
+        self._on_turn = on_turn
 
     def watch(self, run: Run) -> None:
         """Answer for this run from now on. Call this on its event loop."""
@@ -93,14 +102,7 @@ def answer(problem: str) -> Answer:
     return not problem, {"status": "down", "detail": problem} if problem else {"status": "up"}
 
 
-# The health checks of a worker over HTTP, from a thread: they are answered while a module or a handler computes.
-
-
-REQUEST_SECONDS = 5.0
-"""Longest wait for a request on an open connection."""
-
-PREFIX = "/health/acemq"
-"""Path of the same answers in a web application."""
+# The checks over HTTP
 
 
 class HealthServer:

@@ -35,13 +35,23 @@ MAX_GENERATIONS = 10
 
 ENDED_BY_SIGNAL = (128 + signal.SIGTERM, ExitCode.INTERRUPTED)
 
+MAX_LINE_BYTES = 2**20
+MAX_READ_SECONDS = 0.5
+"""Longest wait for the last lines of a process that has ended. One that it forked may keep the connection open."""
+REAP_SECONDS = 1.0
+KILL_SECONDS = 5.0
+"""Time to end after a second signal. A process whose event loop stands still does not notice it, and is killed."""
+NOT_STARTED = (OSError, RuntimeError)
+"""Errors of `Child.start` if the system has no process, file or thread left. A later start may succeed."""
+
 
 class ChildProcesses:
     """The parent. It imports nothing of the program. Its `live`, `ready` and `health` answer for all processes."""
 
     def __init__(self, count: int, signals: StopSignals, files: SourceFiles | None = None) -> None:
         """`files`: replace the process when one of them changes, and only then."""
-        self._signals, self._files = signals, files
+        self._signals = signals
+        self._files = files
         self._children: list[Child | None] = [None] * count
         self._old: list[dict[Child, asyncio.Task[None]]] = [{} for _ in range(count)]
         """The replaced processes of each number that still finish their work, and the tasks that end with them."""
@@ -233,22 +243,14 @@ class ChildProcesses:
         return answer("not running") if child is None else await child.health()
 
 
-# A process that runs the `App` for `--processes`, a limit or `--reload`, as its parent sees it.
-
-
-MAX_LINE_BYTES = 2**20
-MAX_READ_SECONDS = 0.5
-"""Longest wait for the last lines of a process that has ended. One that it forked may keep the connection open."""
-REAP_SECONDS = 1.0
-KILL_SECONDS = 5.0
-"""Time to end after a second signal. A process whose event loop stands still does not notice it, and is killed."""
-
-NOT_STARTED = (OSError, RuntimeError)
-"""Errors of `Child.start` if the system has no process, file or thread left. A later start may succeed."""
+# One child
 
 
 class Child:
-    """A new interpreter, without `fork`. It has a session of its own, so that Ctrl-C reaches the parent only."""
+    """A process that runs the `App`, as its parent sees it.
+
+    It is a new interpreter, without `fork`. It has a session of its own, so that Ctrl-C reaches the parent only.
+    """
 
     _starting: ClassVar[int] = 0
     _own: ClassVar[set[int]] = set()
@@ -268,7 +270,8 @@ class Child:
         self.made_room: asyncio.Future[int] = asyncio.get_running_loop().create_future()
         """Gets its concurrency when its successor may start."""
         self._can_work = False
-        self._process, self._writer = process, writer
+        self._process = process
+        self._writer = writer
         self._own.add(self.pid)
         self._killing: asyncio.TimerHandle | None = None
         self._answers: list[asyncio.Future[Answer]] = []
