@@ -105,7 +105,7 @@ def section_of(entry: Entry) -> str:
     return "" if first == "queues" else first
 
 
-# The pages and the repairs to which the parts of a tree lead. Each act leads back to the tree.
+# The pages and repairs to which the parts of a tree lead
 
 
 class Repair(NamedTuple):
@@ -117,7 +117,10 @@ class Repair(NamedTuple):
 
 
 class Repairs:
-    """Parts that wait for one cause, such as the messages behind a held key, have its repair once."""
+    """The repairs that a tree offers. Each act leads back to the tree.
+
+    Parts that wait for one cause, such as the messages behind a held key, have its repair once.
+    """
 
     def __init__(self, found: Explanation, operator: Operator) -> None:
         self._id = found.id

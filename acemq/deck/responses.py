@@ -18,6 +18,7 @@ from acemq.ops import facts
 from acemq.ops.base.wording import counted, offset
 from acemq.ops.jobs.job_search import arguments_text
 from acemq.ops.jobs.workflows import unfinished_children
+from acemq.ops.messages.excerpts import format_body
 from acemq.ops.processes.partition_load import busiest_key, handler_time
 from acemq.ops.processes.stopped_messages import AS_SENT_TEXT, UNREAD_BODY_TEXT
 
@@ -54,7 +55,7 @@ cast("dict[str, object]", _templates.filters).update(
     cut=formats.cut,
     cut_error=formats.cut_error,
     error_line=error_line,
-    format_body=facts.format_body,
+    format_body=format_body,
     handler_time=handler_time,
     is_step_retrying=is_step_retrying,
     job_facts=facts.job_facts,

@@ -1,7 +1,7 @@
 """Decides what each role sees. Every value on its way into a page passes `visible_to`.
 
 Contents are the bodies, headers, arguments and results that a program has written, and the key of an encrypted body.
-So are the texts and tracebacks of errors, which may quote any of these.
+So are the texts and tracebacks of errors, which may quote any of these. So no pattern finds the harmless ones.
 """
 
 import re
@@ -33,6 +33,16 @@ from acemq.patterns.replay import MessageFault
 from acemq.stores.outbox import MAY_BE_REPEAT, may_be_repeat
 
 ROLE_FOR_CONTENTS: Role = "operate"
+
+HIDDEN = "(its text needs the role operate)"
+_ERROR_FIELDS = ("error", "last_error", "store_failure")
+"""A field of such a name is hidden in any class, so that a new class is safe by default."""
+_FURTHER_FIELDS: dict[type, str] = {AttemptRecord: "text", Fault: "text", MessageFault: "text", HealthPart: "detail"}
+_SENTENCES: dict[type, str] = {Entry: "detail", Event: "detail", JobEvent: "detail", PartOutcome: "note"}
+"""The fields that have a sentence of acemq around the `quoted_error` of their class."""
+_CLASS = re.compile(r"(?:\w+\.)*[A-Z]\w*(?:Error|Exception|Timeout)(?=: |$)", re.ASCII)
+_FRAME = re.compile(r'^[ |]*File "(?P<file>[^"]+\.py)", line (?P<line>\d+), in (?P<function>\S+)$', re.MULTILINE)
+_LIBRARY = re.compile(r"[/\\](?:site-packages|dist-packages|python3[.\d]*t?|Lib)[/\\]")
 
 
 def sees_contents(operator: Operator) -> bool:
@@ -92,7 +102,7 @@ def _without_contents(value: Any) -> Any:
     """Apply the rules at any depth. A value without contents is returned as it is, not as a copy."""
     kind = cast("Any", type(value))
     if is_struct := msgspec.Struct in kind.__mro__:
-        value = without_error_texts(value)
+        value = _without_error_texts(value)
     if kind in _RULES:
         return _RULES[kind](value)
     if is_struct or dict in kind.__mro__:
@@ -108,24 +118,14 @@ def _without_contents(value: Any) -> Any:
     return value
 
 
-# Takes the texts of errors out of values. An error may quote any argument, so no pattern finds the harmless ones.
+# The texts of errors
 
 
-HIDDEN = "(its text needs the role operate)"
+def _without_error_texts(value: msgspec.Struct) -> Any:
+    """Take the texts of errors out of a value.
 
-_ERROR_FIELDS = ("error", "last_error", "store_failure")
-"""A field of such a name is hidden in any class, so that a new class is safe by default."""
-_FURTHER_FIELDS: dict[type, str] = {AttemptRecord: "text", Fault: "text", MessageFault: "text", HealthPart: "detail"}
-_SENTENCES: dict[type, str] = {Entry: "detail", Event: "detail", JobEvent: "detail", PartOutcome: "note"}
-"""The fields that have a sentence of acemq around the `quoted_error` of their class."""
-
-_CLASS = re.compile(r"(?:\w+\.)*[A-Z]\w*(?:Error|Exception|Timeout)(?=: |$)", re.ASCII)
-_FRAME = re.compile(r'^[ |]*File "(?P<file>[^"]+\.py)", line (?P<line>\d+), in (?P<function>\S+)$', re.MULTILINE)
-_LIBRARY = re.compile(r"[/\\](?:site-packages|dist-packages|python3[.\d]*t?|Lib)[/\\]")
-
-
-def without_error_texts(value: msgspec.Struct) -> Any:
-    """Return the value itself if it has no such text. Its inner values stay as they are."""
+    Return the value itself if it has no such text. Its inner values stay as they are.
+    """
     kind = type(value)
     fields = asdict(value)
     changes: dict[str, object] = {}

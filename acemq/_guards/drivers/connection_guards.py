@@ -26,6 +26,9 @@ WRITE_LOCKS = (
 IDLE_IN_TRANSACTION = 2
 """This is `PQTRANS_INTRANS` of libpq."""
 
+UNSHARED: set[int] = set()
+"""The ids of the connections on which no other user was seen since their handler failed."""
+
 
 @dataclass
 class Guard:
@@ -38,8 +41,6 @@ class Guard:
 
 
 _GUARDS: WeakKeyDictionary[StartedWork, dict[int, Guard]] = WeakKeyDictionary()
-UNSHARED: set[int] = set()
-"""The ids of the connections on which no other user was seen since their handler failed."""
 
 
 def guard_of(connection: object, work: StartedWork) -> Guard | None:
@@ -75,7 +76,7 @@ def _guarded_class(base: Any, names: frozenset[str]) -> type:
     else:
         checks = {"commit": _commit, **dict.fromkeys(("begin", "close", "cursor", "query", "rollback"), _use)}
     wrappers = {name: partial(_guarded_call, check) for name, check in checks.items()}
-    return wrapping_subclass(base, wrappers, "is_guarded_by_acemq")
+    return _wrapping_subclass(base, wrappers, "is_guarded_by_acemq")
 
 
 def _guarded_call(check: Method, connection: object, bound: Method, /, *args: Any, **options: Any) -> Any:
@@ -150,14 +151,17 @@ def _psycopg_command(guard: Guard, run: Callable[..., Exchange], /, command: obj
     return (yield from run(command, **options))
 
 
-# Wraps the methods of one object by giving it a subclass. Unlike attributes, that also works with `__slots__`.
+# Subclasses that wrap methods
 
 
 type Method = Callable[..., Any]
 
 
-def wrapping_subclass(base: type, wrappers: Mapping[str, Method], mark: str) -> type:
-    """Each wrapper gets the object, its bound method and the arguments. The subclass has the attribute `mark`."""
+def _wrapping_subclass(base: type, wrappers: Mapping[str, Method], mark: str) -> type:
+    """Return a subclass that wraps the methods of one object. Unlike attributes, that also works with `__slots__`.
+
+    Each wrapper gets the object, its bound method and the arguments. The subclass has the attribute `mark`.
+    """
     methods = {name: _wrapped(base, name, each) for name, each in wrappers.items() if hasattr(base, name)}
     return type(base.__name__, (base,), {"__slots__": (), "__module__": base.__module__, mark: True, **methods})
 

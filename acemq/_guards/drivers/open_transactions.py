@@ -22,7 +22,10 @@ _AWAITED_POSTGRESQL = {"asyncpg.Connection", "asyncpg.PoolConnectionProxy", "psy
 
 
 def has_transaction(connection: object) -> bool:
-    """This may wait for the statement of another thread. aiosqlite cannot be asked in this way."""
+    """Whether a transaction is open.
+
+    This may wait for the statement of another thread. aiosqlite cannot be asked in this way.
+    """
     if is_aiosqlite_connection(connection):
         return False
     if not is_sqlite_connection(connection):
@@ -31,7 +34,7 @@ def has_transaction(connection: object) -> bool:
 
 
 def has_open_work(connection: Any) -> bool:
-    """Only PostgreSQL says whether a transaction has done more than read."""
+    """Whether a transaction has work to lose. Only PostgreSQL says whether a transaction has done more than read."""
     if not (is_open := has_transaction(connection)) or not is_postgresql(connection):
         return is_open
     try:
@@ -73,13 +76,11 @@ def _has_sqlite_transaction(connection: Any) -> bool:
         return False
 
 
-# Asks a connection of sqlite3 on which another thread may run a statement.
-#
-# `may_be_busy` in `resources.py` says why such a connection is never asked for `in_transaction`.
-
-
 def has_write_lock(connection: Any) -> bool:
-    """A backup waits without the GIL, and is refused while its source writes. It does not see attached databases.
+    """Whether a connection of sqlite3 writes, on which another thread may run a statement.
+
+    A backup waits without the GIL, and is refused while its source writes. It does not see attached databases.
+    `may_be_busy` in `resources.py` says why such a connection is never asked for `in_transaction`.
 
     It also waits for the exclusive lock of another connection, which then counts. So call this in a thread.
     """

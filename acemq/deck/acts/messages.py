@@ -22,11 +22,11 @@ from acemq.engine.connection import runtime_of
 from acemq.errors import ConfigurationError
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.corrections import Correction
-from acemq.ops.facts import MAX_BODY_BYTES, format_body
 from acemq.ops.messages import bulk_messages
 from acemq.ops.messages.bodies import unknown_fields_text
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
+from acemq.ops.messages.excerpts import MAX_BODY_BYTES, format_body
 from acemq.ops.messages.references import fingerprint_in, id_in
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields. That of the handler's service can."

@@ -70,7 +70,7 @@ class SingleAct(msgspec.Struct, frozen=True):
 
 
 def request_id_of(fields: FormFields) -> str | None:
-    """An operator who goes back to a form and changes it wants another job."""
+    """Return the id of a form's request. An operator who goes back to a form and changes it wants another job."""
     if not fields.text("form"):
         return None
     return f"deck-{blake2b(ascii(sorted(fields.given.items())).encode(), digest_size=16).hexdigest()}"
@@ -107,15 +107,13 @@ def check_words(visit: Visit, words: str) -> None:
         raise WrongField("confirm", "These are not the words that confirm it. Nothing was changed.")
 
 
-# Keeps a form from overwriting a value that its operator has not seen.
-#
-# The address of the form has the version that it has shown, and keeps it through errors and the browser's Back. If the
-# value has changed since, the page shows the present one with a box. A tick in that box sends the present version,
-# which overrides the address.
-
-
 class PresentValue(NamedTuple):
-    """The value that a form would replace."""
+    """The value that a form would replace. It keeps the form from overwriting one that its operator has not seen.
+
+    The address of the form has the version that it has shown, and keeps it through errors and the browser's Back. If
+    the value has changed since, the page shows the present one with a box. A tick in that box sends the present
+    version, which overrides the address.
+    """
 
     text: str
     version: str

@@ -22,12 +22,13 @@ from acemq.errors import AcemqError, ConfigurationError, PayloadStoreError
 from acemq.jobs.values import Fault, Place
 from acemq.ops.attention.entries import Entry
 from acemq.ops.base.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
-from acemq.ops.facts import MAX_BODY_BYTES, message_facts
+from acemq.ops.facts import message_facts
 from acemq.ops.jobs.jobs import failed_steps_of
 from acemq.ops.messages import dead_letters, filters
 from acemq.ops.messages.bodies import MessageBody
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import QueueScan
+from acemq.ops.messages.excerpts import MAX_BODY_BYTES
 from acemq.ops.messages.looks import Extent
 from acemq.patterns.replay import MessageFault
 
