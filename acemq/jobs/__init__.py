@@ -11,11 +11,12 @@ lazy from acemq.jobs.formats.saga_log import SagaProgress
 lazy from acemq.jobs.jobs import Jobs
 lazy from acemq.jobs.limits import JobLimits
 lazy from acemq.jobs.sagas import SagaOptions
+lazy from acemq.jobs.tasks.calls import Call, JobIdempotency
 lazy from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware, current_job
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 lazy from acemq.jobs.tasks.signals import JobWait
 lazy from acemq.jobs.tasks.snooze import JobRestart, JobSnooze
-lazy from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
+lazy from acemq.jobs.tasks.task import ConfiguredTask, Register, Task
 lazy from acemq.jobs.tasks.watching import JobUpdate
 lazy from acemq.jobs.values import (
     Acted,

@@ -9,9 +9,10 @@ from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.jobs import Jobs, runtime_of
 from acemq.jobs.limits import check_batch
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.task import Call, ConfiguredTask
+from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.tasks.watching import JobUpdate
 from acemq.jobs.values import CancelResult, JobRecord
 

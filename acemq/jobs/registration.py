@@ -10,11 +10,12 @@ from acemq.core.retry import RetryPolicy, check_retry
 from acemq.errors import ConfigurationError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import optional_span
+from acemq.jobs.tasks.calls import Call, TaskOptions
 from acemq.jobs.tasks.enqueueing import Enqueuer
-from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.task import Call, ConfiguredTask, Task, TaskOptions
+from acemq.jobs.tasks.task import ConfiguredTask, Task
 from acemq.jobs.values import JobRecord
+from acemq.jobs.worker.once import once_of
 from acemq.jobs.worker.once.task import OnceTask
 
 

@@ -16,7 +16,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.connection import runtime_of
 from acemq.core.ack import UNCLAIMED
 from acemq.deck import Deck
-from acemq.jobs.tasks import store_loop
+from acemq.jobs.tasks import store_calls
 from acemq.jobs.worker.once import claim
 from acemq.patterns.once import outages as once_outages
 from tests.cli.conftest import run as run
@@ -276,7 +276,7 @@ async def test_the_message_that_waits_can_be_seen_before_its_skip(shop, short_pa
 @pytest.mark.full
 async def test_a_job_that_has_waited_long_is_named_and_can_be_cancelled(shop, short_pauses, monkeypatch, caplog):
     monkeypatch.setattr(once_outages, "LONG_ROOM_WAIT_SECONDS", 0.3)
-    monkeypatch.setattr(store_loop, "_LOG_AGAIN_SECONDS", 0.1)
+    monkeypatch.setattr(store_calls, "_LOG_AGAIN_SECONDS", 0.1)
     imports = Imports(shop, url="memory://")
     imports.queue.consume()(imports.load)
 

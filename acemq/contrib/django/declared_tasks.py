@@ -27,9 +27,9 @@ from acemq.jobs import ConfiguredTask, JobHandle
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
-from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.results import declares_restart
 from acemq.jobs.tasks.task import warn_of_steps_in_process
+from acemq.jobs.worker.once import once_of
 lazy from acemq.contrib.django.project import Project
 
 _OWN_ATOMIC = "use transaction.atomic() in the function instead"

@@ -17,6 +17,7 @@ from acemq.contrib.django.store import JobAtomic
 from acemq.contrib.django.task_results import ended, running_result
 from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
 from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import SystemClock
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
@@ -95,7 +96,7 @@ class _Call:
             outcome = None if run.is_suspended else run.decide(value)
         else:
             task = self.job_task.hiding(run.call.job) if isinstance(run, ChildRun) else self.job_task
-            outcome = decide(FencedId(job.id, job.fence), value, task, job.attempt, job.cancelled)
+            outcome = decide(FencedId(job.id, job.fence), value, task, job.attempt, job.cancelled, SystemClock())
         if is_unreadable(outcome):  # The job may be left for another build. If it dies, `TaskDeaths` reports that.
             outcome = None
         if not isinstance(value, BaseException) or (shown := task.report.shown(value)) is value:

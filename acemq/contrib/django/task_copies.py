@@ -8,7 +8,8 @@ from typing import Any
 from acemq.contrib.django.project import aliases, project_of
 from acemq.contrib.django.tasks_api import Task
 from acemq.core.clock import SystemClock
-from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall
+from acemq.jobs.tasks.context import CURRENT_JOB
+from acemq.jobs.tasks.direct_calls import DirectCall
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -8,7 +8,7 @@ from acemq.errors import ChildDiedError, SoftTimeoutError
 from acemq.jobs import DeadReason, JobContext, JobRecord, JobState, Task
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import JOB_RETRY
-from acemq.jobs.tasks.task import Call
+from acemq.jobs.tasks.calls import Call
 lazy from acemq.contrib.django.project import Project
 
 DEATH_TASK = "acemq.django.on_death"

@@ -32,7 +32,8 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.stores.signals import CANCEL_TASK
 from acemq.jobs.tasks.cancels import is_cancelled_with, is_stopping_with
-from acemq.jobs.tasks.children import AnyJob, Children, read_statuses
+from acemq.jobs.tasks.child_counts import read_statuses
+from acemq.jobs.tasks.children import AnyJob, Children
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import (
@@ -55,6 +56,7 @@ from acemq.jobs.values.records import SLOWEST_PER_SECOND
 JOBS_PER_TRANSACTION = 100
 _PERSONAL_FIELDS = ("tag", "created_by", "group", "lock", "error")
 """The values of these filters could name a person, and the audit outlasts the jobs."""
+_WITHOUT_WORKER = (JobView.PAUSED, JobView.UNSERVED, JobView.HELD)
 
 
 class DeadJobs:
@@ -344,10 +346,7 @@ async def newest_jobs(store: JobStore, place: Place, match: JobFilter, most: int
     return found
 
 
-# Finds the jobs that come back with a cancelled workflow, and refuses a requeue that would miss some.
-
-
-_WITHOUT_WORKER = (JobView.PAUSED, JobView.UNSERVED, JobView.HELD)
+# The children that are requeued with a cancelled workflow. A requeue that would miss some is refused.
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Readers of jobs and their history, of lag, workers and the audit."""
+"""The calls with which programs and operators read what a job store holds."""
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
@@ -235,7 +235,7 @@ def check_filter(match: object) -> JobFilter:
     )
 
 
-# The life of one job, put together from its record, its attempts and the audit.
+# The history of one job, from its record, its attempts and the audit
 
 
 class JobEvent(msgspec.Struct, frozen=True):

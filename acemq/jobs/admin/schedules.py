@@ -25,20 +25,14 @@ from acemq.jobs.schedules.declaring import (
     edit_of,
     save_change,
 )
-from acemq.jobs.schedules.planning import (
-    check_past_due,
-    check_readable,
-    cron_of,
-    make_up,
-    pass_made_up,
-    plan_manual_run,
-)
+from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
+from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.store_loop import try_again
-from acemq.jobs.tasks.task import Call
+from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.values import Actor, Cursor, Page
 from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope
 

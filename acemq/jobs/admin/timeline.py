@@ -29,7 +29,8 @@ from acemq.jobs.stores.signals import (
     receipt_of,
     signals_for,
 )
-from acemq.jobs.tasks.children import CHILD_RESULT, enqueued_by, enqueued_ids, read_statuses, unpack_handles
+from acemq.jobs.tasks.child_counts import CHILD_RESULT, read_statuses
+from acemq.jobs.tasks.children import enqueued_by, enqueued_ids, unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.results import RecordReader
@@ -46,6 +47,8 @@ _KINDS_OF_FAILURE = ("retry", "failed", "cancelled")
 _READ_ORDER = {"dead": 0, "retrying": 0, "cancelled": 2, "succeeded": 3}
 """Children with an error come first, and then those that go on."""
 _NO_TIME = datetime.min.replace(tzinfo=UTC)
+_EARLIEST = datetime.min.replace(tzinfo=UTC)
+_KINDS_OF_OUTCOME = ("seen", "failed", "cancelled")
 
 
 class TimelineEntry(msgspec.Struct, frozen=True):
@@ -394,13 +397,7 @@ def _with_job(child: TimelineEntry, job: JobRecord) -> TimelineEntry:
     )
 
 
-# When the steps of a workflow have begun.
-#
-# A record has only the end of its step. The step has begun with its run, or when the work before it had ended.
-
-
-_EARLIEST = datetime.min.replace(tzinfo=UTC)
-_KINDS_OF_OUTCOME = ("seen", "failed", "cancelled")
+# When the steps have begun
 
 
 class RunStarts:
@@ -418,6 +415,8 @@ def earliest_beginnings(ends: Mapping[str, datetime | None], notes: Sequence[Not
     """Return for each step and wait when the work before it had ended. `ends` has them in the order of the timeline.
 
     Only the calls of parallel branches have notes. Such a call follows the outcomes that were noted before it.
+
+    A record has only the end of its step. The step has begun with its run, or when the work before it had ended.
     """
     in_branches: dict[str, datetime] = {}
     last_outcome = _EARLIEST
@@ -438,7 +437,7 @@ def earliest_beginnings(ends: Mapping[str, datetime | None], notes: Sequence[Not
     return beginnings
 
 
-# The steps and the progress of a workflow, as programs and operators read them.
+# The recorded steps, as a plain list
 
 
 class JobStep(msgspec.Struct, frozen=True):

@@ -1,12 +1,18 @@
-"""Ids of jobs: UUIDs of version 7, which increase within a process."""
+"""Ids of jobs: UUIDs that increase within a process, or that follow from a key."""
 
 import os
 import threading
 import time
+import uuid
 from datetime import datetime
 from hashlib import blake2b, sha256
 
 import msgspec
+
+from acemq.errors import JobRefusedError
+
+_TRACKING_NAMESPACE = uuid.UUID("6f0c1f0e-5d53-4b0b-9a57-2c1d7be3a4c8")
+"""Part of every stored id. With another one, no earlier job would be found."""
 
 _lock = threading.Lock()
 _last = 0
@@ -46,3 +52,11 @@ def new_job_ids(count: int) -> list[str]:
 
 def digest(*parts: object, size: int = 12) -> str:
     return blake2b(msgspec.json.encode(parts, enc_hook=repr), digest_size=size).hexdigest()
+
+
+def tracked_job_id(task: str, message_id: object) -> str:
+    """Return the id of the job that `task` makes of a message. It is the same in every process."""
+    if not isinstance(message_id, str) or not message_id:
+        raise JobRefusedError("message id", message_id, "must be a text, such as receipt.message_id")
+    name = f"{task} {message_id}"  # the name of a task has no blank
+    return str(uuid.uuid5(_TRACKING_NAMESPACE, name.encode(errors="backslashreplace").decode()))

@@ -1,4 +1,4 @@
-"""How the stored failure of a run names its step. Texts need no column of their own."""
+"""How the stored failure or note of a run names its step. Texts need no column of their own."""
 
 import ast
 import json
@@ -18,6 +18,12 @@ _HEADING = re.compile(rf"  In step {_QUOTED}:")
 _OWN_ERROR = re.compile(rf"{_HEADING.pattern} (.+)")
 _OF_SAGA = re.compile(rf"{IN_STEP}{_QUOTED} ")
 _RETRIED = re.compile(rf" \(step {_QUOTED} is retried\)$")
+STALLED = "has recorded the wait"
+"""Is in the note of a run whose recorded waits do not fit the code."""
+END = "return"
+"""Stands for the end of the job, in place of the name of a step."""
+
+_PERMISSION = re.compile(rf'signal {re.escape(ALLOW)} with (".*")[^"]*$')
 
 
 def in_step(failure: FailureText, step: str, own: FailureText | None = None) -> FailureText:
@@ -61,14 +67,6 @@ def failed_step_of(run: AttemptRecord, *, is_saga: bool) -> str | None:
 
 
 # The note of a run that has stopped in the past of its job. Operators' tools read the step from it.
-
-
-STALLED = "has recorded the wait"
-"""Is in the note of a run whose recorded waits do not fit the code."""
-END = "return"
-"""Stands for the end of the job, in place of the name of a step."""
-
-_PERMISSION = re.compile(rf'signal {re.escape(ALLOW)} with (".*")[^"]*$')
 
 
 def describe_changed_past(wait: str, step: str) -> str:

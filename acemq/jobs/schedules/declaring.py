@@ -29,9 +29,9 @@ from acemq.jobs.limits import actor_of, check_all, check_choice, check_job_name,
 from acemq.jobs.schedules.planning import cron_of, passed_over_text, unrecorded_times
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.enqueueing import check_cost
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.task import Call
 from acemq.jobs.values import Actor
 from acemq.jobs.values.schedules import (
     REMOVED_AT,

@@ -1,13 +1,20 @@
 """Counts the jobs of a `wait_for_jobs` by their ends. The job that will wake the workflow depends on each of them."""
 
 from collections import Counter
+from collections.abc import Iterable
 from datetime import datetime
+from itertools import batched
 
 from acemq.jobs.formats.ids import derived_job_id, digest
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.signals import WAKE_SIGNAL, Entries, Restarts, signals_for
-from acemq.jobs.tasks.children import CHILD_RESULT, read_statuses
-from acemq.jobs.values import JobRecord, JobState
+from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
+from acemq.jobs.stores.signals import PREFIX, WAKE_SIGNAL, Entries, Restarts, signals_for
+from acemq.jobs.values import JobRecord, JobState, JobStatus
+
+CHILD_RESULT = f"{PREFIX}result "
+"""Begins the name of the entry for a child or an awaited job that has succeeded. Its id follows."""
+CHILD_DEATH = f"{PREFIX}death "
+"""Begins the name of the entry for an awaited job that is dead. The `deaths` of a `WaitEnd` and its id follow."""
 
 
 def wake_signal(wait: str, entries: Entries) -> str:
@@ -57,3 +64,12 @@ class ChildCounter:
                     self._complete.add(job_id)
                 return done, states[JobState.DEAD]
         return None
+
+
+async def read_statuses(store: JobStore, ids: Iterable[str]) -> list[JobStatus]:
+    """Return those of any number of jobs that are in the store, in the order of `ids`."""
+    jobs: list[JobStatus] = []
+    for batch in batched(ids, MAX_JOBS_PER_BATCH, strict=False):
+        found = await store.statuses(batch)
+        jobs += (found[job_id] for job_id in batch if job_id in found)
+    return jobs

@@ -1,9 +1,9 @@
-"""Finds the children of a job, and cancels them in batches."""
+"""The children of a job, as its records name them."""
 
 import zlib
 from base64 import b85decode, b85encode
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import batched
 from typing import Any
 
@@ -16,12 +16,18 @@ from acemq.jobs.stores.rules import MAX_JOBS_PER_BATCH
 from acemq.jobs.stores.sagas import SAGA_PREFIX
 from acemq.jobs.stores.signals import ENQUEUED, PREFIX, Entries
 from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children, was_cancelled
+from acemq.jobs.tasks.child_counts import CHILD_DEATH, CHILD_RESULT, read_statuses
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Actor, CancelResult, EncodedResult, FencedId, JobRecord, JobState, JobStatus
 
 type AnyJob = JobRecord | JobStatus
+
+_HANDLE = "acemq.job"
+"""The only key of a recorded handle."""
+_HANDLES = "acemq.jobs"
+"""The only key of a recorded list of handles. It is compressed, so that the largest batch fits into a result."""
 
 
 class Children:
@@ -101,30 +107,11 @@ class Children:
         return [child for child in reversed(await self.of(parent)) if is_cancelled_with(parent.id, child)]
 
 
-async def read_statuses(store: JobStore, ids: Iterable[str]) -> list[JobStatus]:
-    """Return those of any number of jobs that are in the store, in the order of `ids`."""
-    jobs: list[JobStatus] = []
-    for batch in batched(ids, MAX_JOBS_PER_BATCH, strict=False):
-        found = await store.statuses(batch)
-        jobs += (found[job_id] for job_id in batch if job_id in found)
-    return jobs
-
-
 def _is_saga(job: AnyJob) -> bool:
     return job.task.startswith(SAGA_PREFIX)
 
 
-# The forms in which a workflow records its children. Workers write them, and the timeline reads them too.
-
-
-CHILD_RESULT = f"{PREFIX}result "
-"""Begins the name of the entry for a child or an awaited job that has succeeded. Its id follows."""
-CHILD_DEATH = f"{PREFIX}death "
-"""Begins the name of the entry for an awaited job that is dead. The `deaths` of a `WaitEnd` and its id follow."""
-_HANDLE = "acemq.job"
-"""The only key of a recorded handle."""
-_HANDLES = "acemq.jobs"
-"""The only key of a recorded list of handles. It is compressed, so that the largest batch fits into a result."""
+# The stored forms of children. Workers write them, and the timeline reads them too.
 
 
 def enqueued_by(step: str) -> str:

@@ -1,6 +1,5 @@
 """`JobContext`: the running job, as its handler and the middlewares see it."""
 
-import inspect
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -9,7 +8,7 @@ from enum import StrEnum
 from functools import partial
 from itertools import islice
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, TypeForm, cast, overload
+from typing import Any, Literal, NamedTuple, Protocol, TypeForm, cast, overload
 
 from msgspec import UNSET
 lazy from sqlalchemy import Connection
@@ -19,23 +18,19 @@ lazy from sqlalchemy.orm import Session
 from acemq._util.builders import needs_await
 from acemq._util.checks import check_kind
 from acemq._util.inspection import is_async, signature_of
-from acemq.core.clock import Clock, Duration
+from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.engine.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobFailedError, JobRefusedError, JobStoppedError
-from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
-from acemq.jobs.tasks.once import once_of
-from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, JobRecord, Progress
+from acemq.jobs.tasks.calls import TaskOptions
+from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FetchedJob, JobRecord, Progress
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
-
-if TYPE_CHECKING:
-    from acemq.jobs.tasks.task import Task
-
 
 WAIT_NAME_LIMIT = 100
 """The rest of the name of a recorded step is for the kind and the number of an entry."""
 
+CURRENT_JOB = cast("ContextVar[JobContext | None]", RUNNING_JOB)
 _CURRENT_STEP: ContextVar[str | None] = ContextVar("acemq_current_step", default=None)
 _SAGA_STEP: ContextVar[str | None] = ContextVar("acemq_saga_step", default=None)
 """The current step, if it is one of a saga. Such a step can wait, as it runs again from its beginning."""
@@ -96,13 +91,22 @@ class StepControl(Protocol):
     def now_sync(self) -> datetime: ...
 
 
+class DeclaredTask(Protocol):
+    """A task, as far as its running job knows it."""
+
+    name: str
+    defaults: TaskOptions
+
+
 class RunControl(Protocol):
     """The part of a run that a context uses."""
 
-    task: Task[..., Any]
     arguments: Mapping[str, object]
     cancelled: CancelReason | None
     results: Mapping[str, Any]
+
+    @property
+    def task(self) -> DeclaredTask: ...
 
     @property
     def extra_seconds(self) -> float:
@@ -137,7 +141,9 @@ class JobContext:
     __slots__ = ("_job", "_run", "_started_at")
 
     def __init__(self, job: FetchedJob, run: RunControl, started_at: datetime) -> None:
-        self._job, self._run, self._started_at = job, run, started_at
+        self._job = job
+        self._run = run
+        self._started_at = started_at
 
     @property
     def arguments(self) -> Mapping[str, object]:
@@ -595,92 +601,6 @@ def within_step(name: str, call: object, *, of_saga: bool = False) -> Generator[
     finally:
         _CURRENT_STEP.reset(token)
         _SAGA_STEP.reset(saga_token)
-
-
-class _UnrecordedSteps:
-    """Makes the calls of steps, in which `current_job()` must work for the step's key."""
-
-    def __init__(self, job: JobContext, clock: Clock) -> None:
-        self._job, self._clock = job, clock
-
-    async def run(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
-        with self._as_current():
-            value = self._call(call)
-            return await value if inspect.isawaitable(value) else value
-
-    def run_sync(self, name: str, call: Callable[[], Any], retry: RetryPolicy | None) -> Any:
-        with self._as_current():
-            return self._call(call)
-
-    def _call(self, call: Callable[[], Any]) -> Any:
-        once = once_of(call)
-        return call() if once is None else once.call_directly(call, self._job)
-
-    async def wait(self, request: WaitRequest) -> Any:
-        self.wait_sync(request)
-
-    def wait_sync(self, request: WaitRequest) -> Any:
-        raise ConfigurationError(f"wait {request.name!r} needs a job; enqueue the task, in a test with a JobsHarness")
-
-    async def is_changed(self, step: str) -> bool:
-        return True
-
-    def is_changed_sync(self, step: str) -> bool:
-        return True
-
-    async def now(self) -> datetime:
-        return self._clock.now()
-
-    def now_sync(self) -> datetime:
-        return self._clock.now()
-
-    @contextmanager
-    def _as_current(self) -> Generator[None]:
-        token = CURRENT_JOB.set(self._job)
-        try:
-            yield
-        finally:
-            CURRENT_JOB.reset(token)
-
-
-class DirectCall:
-    """Stands in for a run when a program calls a task like a function. There is no job to report on or to finish."""
-
-    cancelled: CancelReason | None = None
-    has_lease = True
-    has_new_attempts = False
-    worker = ""
-    results: Mapping[str, Any] = frozendict()
-    step_results: Mapping[str, Any] = results
-    extra_seconds = 0.0
-    restarts = 0
-    steps: StepControl
-
-    def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:
-        self.task, self.arguments = task, arguments
-
-    def context(self, clock: Clock) -> JobContext:
-        now = clock.now()
-        options = self.task.defaults
-        job = FetchedJob(
-            job=FencedId(new_job_id(), 1), task=self.task.name, queue=options.queue, priority=options.priority,
-            attempt=0, max_attempts=None, due_at=now, created_at=now, scheduled_for=now,
-            payload="", content_type="", headers={}, tags=(), created_by=None,
-        )  # fmt: skip
-        context = JobContext(job, self, now)
-        self.steps = _UnrecordedSteps(context, clock)
-        return context
-
-    def shares_worker_with(self, other: JobRecord) -> bool:
-        return False
-
-    def note_seen_stop(self) -> None: ...
-    def report_progress(self, progress: Progress) -> None: ...
-    async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
-    def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...
-
-
-CURRENT_JOB = cast("ContextVar[JobContext | None]", RUNNING_JOB)
 
 
 def current_job() -> JobContext:

@@ -35,11 +35,11 @@ from acemq.jobs.formats.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.context import CURRENT_JOB, is_in_step, run_of
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.store_loop import try_again
-from acemq.jobs.tasks.task import Call
+from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
 from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob

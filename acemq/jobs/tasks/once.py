@@ -1,29 +1,20 @@
-"""How jobs recognise a function under `once`, and know that they are called within a step or task that has it."""
+"""The transaction of a step or task under `once`, which the calls within it can join."""
 
 from contextvars import ContextVar
 from typing import Self
 
-from acemq._util.annotations import layers_of
 from acemq.jobs.tasks.store_loop import StoreLoop
-lazy from acemq.jobs.worker.once.function import OnceInJobs
 
 ONCE_ATTRIBUTE = "acemq_once_in_jobs"
-
-
-def once_of(function: object) -> OnceInJobs | None:
-    """Return what `once` has noted for a function, also for one within a `partial` or a decorator."""
-    for layer in layers_of(function):
-        once: OnceInJobs | None = getattr(layer, "__dict__", {}).get(ONCE_ATTRIBUTE)
-        if once is not None:
-            return once
-    return None
+"""The attribute in which `once` marks a function for jobs."""
 
 
 class OnceTransaction:
     """The transaction of a step or task, as the code within its `with` block sees it."""
 
     def __init__(self, name: str, store: StoreLoop) -> None:
-        self.name, self.store = name, store
+        self.name = name
+        self.store = store
         self.children: list[str] = []
 
     def __enter__(self) -> Self:

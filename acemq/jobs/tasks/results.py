@@ -346,16 +346,13 @@ def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))
 
 
-# Reads the record of a step without the annotation of its function.
-
-
 class _Result(msgspec.Struct):
     result: Any = None
     stamp: str = ""
 
 
 class RecordReader:
-    """Decodes records into JSON types, as the reader may lack the program's classes."""
+    """Reads a step's record into JSON types, without its annotation. The reader may lack the program's classes."""
 
     def __init__(self, codecs: Codecs) -> None:
         self._reader: Reader[_Result] = Reader(codecs, _Result)

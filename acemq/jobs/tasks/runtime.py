@@ -31,11 +31,13 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.stores.port import JoiningJobStore, TransactionalJobWriter
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.cancels import cancel_now, job_for_children
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.records import readable
-from acemq.jobs.tasks.store_loop import StoreLoop, try_again
-from acemq.jobs.tasks.task import Call, Task
+from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.store_loop import StoreLoop
+from acemq.jobs.tasks.task import Task
 from acemq.jobs.tasks.telemetry import DeathReports, JobTelemetry
 from acemq.jobs.values import (
     MAX_ENTRY_BYTES,
@@ -90,7 +92,9 @@ class JobRuntime:
     """Store, clock, codecs and tasks. It opens the store at its first use."""
 
     def __init__(self, store: JobStore, codecs: Codecs, limits: JobLimits, clock: Clock, report: Reporter) -> None:
-        self.codecs, self.limits, self.report = codecs, limits, report
+        self.codecs = codecs
+        self.limits = limits
+        self.report = report
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""

@@ -1,4 +1,4 @@
-"""Signals on their way to a job, and the waits of a job as operators read them."""
+"""Signals, from their senders to the waits that read them."""
 
 from collections.abc import Container, Sequence
 from contextlib import suppress
@@ -212,7 +212,7 @@ def _in_json_types(value: object) -> object:
         return msgspec.UNSET
 
 
-# Signals whose sender knows the dedupe key of their job, and not its id.
+# Signals whose sender knows the dedupe key of their job, and not its id
 
 
 class KeySignal:

@@ -8,7 +8,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration
 from acemq.errors import FatalError
 from acemq.jobs.limits import check_span
-lazy from acemq.jobs.tasks.task import Call, EnqueueOptions
+lazy from acemq.jobs.tasks.calls import Call, EnqueueOptions
 
 log = logging.getLogger("acemq")
 

@@ -9,184 +9,67 @@ from datetime import datetime, timedelta
 from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Any, Concatenate, Protocol, cast, overload
 
-import msgspec
-from msgspec.structs import force_setattr, replace
+from msgspec.structs import replace
 
 from acemq._util.builders import needs_await
 from acemq._util.checks import check_count, check_kind, checks_option_names
 from acemq._util.guesses import advising
-from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq._util.inspection import is_async, signature_of
+from acemq.core.ack import Ack
 from acemq.core.clock import Duration
-from acemq.core.retry import RetryPolicy
+from acemq.core.message import Message
 from acemq.engine.dependencies import Injection
-from acemq.engine.telemetry import Reporter
+from acemq.engine.telemetry import Reporter, one_line
 from acemq.engine.telemetry.redaction import spellings_of
 from acemq.errors import (
     ConfigurationError,
     DecodeError,
+    EncodeError,
     FatalError,
     HandlerTypeError,
     JobRefusedError,
+    StoreError,
     TaskDefinitionError,
 )
-from acemq.jobs.formats.headers import CHILD_HEADER, REDACT_HEADER, VERSION_HEADER, check_headers, option_headers
+from acemq.jobs.formats.headers import CHILD_HEADER, REDACT_HEADER, check_headers
+from acemq.jobs.formats.ids import tracked_job_id
 from acemq.jobs.limits import (
-    BATCH_LIMIT,
     CREATED_BY_LIMIT,
     KEY_LIMIT,
     LONGEST_DELAY,
-    TAG_LIMIT,
-    JobLimits,
     check_addable,
     check_due,
     check_expiry,
-    check_id,
     check_job_name,
-    check_list,
     check_priority,
     check_rate,
     check_span,
     check_text,
+    cut,
 )
-from acemq.jobs.stores.sagas import SAGA_HEADER
 from acemq.jobs.tasks import advice
 from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
-from acemq.jobs.tasks.context import CURRENT_JOB, DirectCall, JobContext
+from acemq.jobs.tasks.calls import Call, EnqueueOptions, TaskOptions, check_after, check_tags
+from acemq.jobs.tasks.context import CURRENT_JOB, JobContext
+from acemq.jobs.tasks.direct_calls import DirectCall
 from acemq.jobs.tasks.results import ResultCodec, declares_restart, result_type
-from acemq.jobs.tasks.tracking import TrackingHandler, tracked_job_id, tracking_handler
+from acemq.jobs.tasks.store_calls import Outages
 from acemq.jobs.values import (
-    GROUP_HEADER,
     GROUP_LIMIT,
     Actor,
-    Breaker,
     Dedupe,
     FetchedJob,
     KeptResult,
-    NewJob,
     Rate,
-    RateLimit,
 )
-from acemq.jobs.values.limits import MAX_RATE, rate_headers
+from acemq.jobs.values.limits import MAX_RATE
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 lazy from acemq.jobs.tasks.signals import KeySignal, holder_of
 
-_NO_DELAY = timedelta()
+type TrackingHandler = Callable[[Message[Any]], Awaitable[Ack]]
 
-
-class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
-    """Keeps two jobs of a task from doing the same work."""
-
-    key: Callable[..., str]
-    """Returns the key, and is called with the parameters of the task that it names. An empty key claims nothing."""
-    retention: timedelta
-    """How long a completed key is remembered."""
-
-    if TYPE_CHECKING:  # the constructor also takes seconds
-
-        def __init__(self, *, key: Callable[..., str], retention: Duration) -> None: ...
-
-    def __post_init__(self) -> None:
-        check_plain_function("key", self.key, "returns the key of a job, such as lambda order: order.id")
-        force_setattr(self, "retention", check_span("retention", self.retention))
-
-
-class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
-    """The options with which the jobs of a task run."""
-
-    queue: str
-    priority: int
-    retry: RetryPolicy
-    max_age: timedelta | None
-    timeout: timedelta
-    retry_after_crash: bool
-    classify: Callable[[Exception], object] | None = None
-    breaker: Breaker | None = None
-    idempotency: JobIdempotency | None = None
-    aliases: tuple[str, ...] = ()
-    redact: tuple[str, ...] = ()
-    rate: RateLimit | None = None
-    group_rate: Rate | None = None
-    keep_result: timedelta | None = None
-    process: bool = False
-    soft_timeout: timedelta | None = None
-    version: int = 1
-    is_saga: bool = False
-    """The handler itself acts on a cancel, on the expiry and on the time limit of a call."""
-    longest_retry_after: timedelta = LONGEST_DELAY
-    """Limit of a wait that another service asks for. It may send a timestamp instead of seconds."""
-
-
-class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
-    delay: timedelta | None = None
-    run_at: datetime | None = None
-    priority: int | None = None
-    dedupe: Dedupe | None = None
-    tags: tuple[str, ...] = ()
-    created_by: str | None = None
-    queue: str | None = None
-    lock: str | None = None
-    group: str | None = None
-    group_rate: Rate | None = None
-    cost: int = 1
-    after: tuple[str | int, ...] = ()
-    """Ids of jobs, and positions in a batch."""
-    after_end: bool = False
-    expires_in: timedelta | None = None
-    expires_at: datetime | None = None
-    timeout: timedelta | None = None
-    headers: Mapping[str, str] = {}
-    stored_headers: Mapping[str, str] = {}
-    """`headers`, and those that store the group, its rate, the cost, the expiry and the time limit."""
-
-    def completed(self) -> EnqueueOptions:
-        """Refuse options that contradict each other, and return them with their `stored_headers`."""
-        if self.after and self.dedupe is not None and self.dedupe.replace:
-            raise ConfigurationError("replace=True cannot give a waiting job other dependencies; leave out after=")
-        if not (self.expires_in or self.expires_at or self.timeout or self.headers or self.group or self.cost > 1):
-            return self
-        headers = {**self.headers, **option_headers(self.timeout, _start_within(self), self.expires_at)}
-        headers |= rate_headers(self.cost, self.group_rate)
-        return replace(self, stored_headers=headers if self.group is None else {**headers, GROUP_HEADER: self.group})
-
-
-class Call[R = Any](msgspec.Struct, frozen=True, kw_only=True):
-    """An encoded call of a task, for `enqueue_many` and schedules. `R` is the type of the task's result."""
-
-    task: str
-    payload: str
-    content_type: str
-    options: EnqueueOptions
-    defaults: TaskOptions
-
-    def job(self, id: str, headers: Mapping[str, str]) -> NewJob:
-        options = self.options
-        defaults = self.defaults
-        if options.stored_headers:
-            headers = {**headers, **options.stored_headers}
-        if defaults.is_saga:
-            headers = {**headers, SAGA_HEADER: "1"}
-        if defaults.version > 1:
-            headers = {**headers, VERSION_HEADER: str(defaults.version)}
-        return NewJob(
-            id=id,
-            task=self.task,
-            queue=options.queue or defaults.queue,
-            priority=defaults.priority if options.priority is None else options.priority,
-            delay=options.delay or _NO_DELAY,
-            run_at=options.run_at,
-            payload=self.payload,
-            content_type=self.content_type,
-            headers={**headers, REDACT_HEADER: " ".join(defaults.redact)} if defaults.redact else headers,
-            tags=options.tags,
-            created_by=options.created_by,
-            dedupe=options.dedupe,
-            aliases=() if options.dedupe is None else defaults.aliases,
-            lock=options.lock,
-            max_attempts=defaults.retry.max_attempts,
-            max_age=defaults.max_age,
-            retry_after_crash=defaults.retry_after_crash,
-        )
+_TRACKING_STEP = "tracking"
 
 
 class ConfiguredTask[**P, R]:
@@ -196,7 +79,8 @@ class ConfiguredTask[**P, R]:
         self.name = name
         self.defaults = defaults
         self.arguments = Arguments(name, function, enqueuer.runtime.codecs)
-        self._function, self._enqueuer = function, enqueuer
+        self._function = function
+        self._enqueuer = enqueuer
         self._options = EnqueueOptions()
 
     @checks_option_names(advice.FOR_CALL)
@@ -271,14 +155,14 @@ class ConfiguredTask[**P, R]:
             run_at=run_at,
             priority=old.priority if priority is None else check_priority(priority),
             dedupe=dedupe or old.dedupe,
-            tags=old.tags if tags is None else _check_tags(tags, self._enqueuer.runtime.limits),
+            tags=old.tags if tags is None else check_tags(tags, self._enqueuer.runtime.limits),
             created_by=old.created_by if created_by is None else check_text("created_by", created_by, CREATED_BY_LIMIT),
             queue=old.queue if queue is None else check_job_name("queue", queue),
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
             group=old.group if group is None else str.__str__(check_text("group", group, GROUP_LIMIT)),
             group_rate=group_rate or old.group_rate,
             cost=old.cost if cost is None else int(check_count("cost", cost, least=0, most=MAX_RATE)) or 1,
-            after=old.after if after is None else _check_after(after),
+            after=old.after if after is None else check_after(after),
             after_end=old.after_end if after_end is None else after_end,
             expires_in=expires_in,
             expires_at=expires_at,
@@ -458,7 +342,7 @@ class Task[**P, R](ConfiguredTask[P, R]):
                 f"task {self.name!r} has a group_rate, but tracking() gives its jobs no group; "
                 "enqueue them in a handler of your own, with options(group=…)"
             )
-        return tracking_handler(self, self._enqueuer)
+        return _tracking_handler(self, self._enqueuer)
 
     @overload
     def tracked[T](self: Task[P, Awaitable[T]], message_id: str) -> JobHandle[T]: ...
@@ -597,6 +481,33 @@ class Register(Protocol):
     def __call__[**P, R](self, function: Callable[P, R], /) -> Task[P, R]: ...
 
 
+def _tracking_handler(task: Task[..., Any], enqueuer: Enqueuer) -> TrackingHandler:
+    names = task.arguments.names
+    runtime = enqueuer.runtime
+    if len(names) != 1:
+        raise TaskDefinitionError(
+            f"task {task.name!r} takes {', '.join(names) or 'no argument'}; "
+            "to track messages, give it exactly one parameter for the payload"
+        )
+    outages = Outages(runtime.store.name, runtime.clock, runtime.report)
+
+    async def track(message: Message[Any]) -> Ack:
+        from_message = task.options(created_by=cut(one_line(f"message {message.id}"), CREATED_BY_LIMIT))
+        try:
+            call = from_message.call(**{names[0]: message.payload})
+            await enqueuer.enqueue_as(tracked_job_id(task.name, message.id), call)
+        except (EncodeError, JobRefusedError) as error:
+            return Ack.reject(error)
+        except StoreError as error:  # no fault of the message, so it costs no attempt
+            outages.failed(_TRACKING_STEP, error)
+            return Ack.in_progress()
+        if outages.errors:
+            outages.responded(_TRACKING_STEP)
+        return Ack.accept()
+
+    return track
+
+
 @cache
 def _warn_of_lost_result(task: str) -> None:
     logging.getLogger("acemq").warning(
@@ -659,43 +570,3 @@ def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
             f"task {task!r}: key={key!r} must take parameters of the task by name, for example lambda order: order.id"
         ) from None
     return tuple(signature.parameters)
-
-
-def _start_within(options: EnqueueOptions) -> timedelta | None:
-    """Return `expires_in` as a time from the first due time. Refuses a job that would expire before it is due."""
-    run_at = options.run_at
-    expires_at = options.expires_at
-    expires_in = options.expires_in
-    if run_at is not None and expires_at is not None and expires_at <= run_at:
-        raise ConfigurationError("the job would expire before it is due; give an expires_at= after run_at=")
-    if expires_in is None:
-        return None
-    if run_at is not None:
-        raise ConfigurationError("expires_in= counts from the enqueue; with run_at=, give expires_at=")
-    if expires_in <= (delay := options.delay or _NO_DELAY):
-        raise ConfigurationError("the job would expire before it is due; give an expires_in= longer than delay=")
-    return expires_in - delay
-
-
-def _check_after(after: Iterable[object]) -> tuple[str | int, ...]:
-    if isinstance(after, str | bytes) or not hasattr(after, "__iter__"):
-        raise ConfigurationError(f"after= must be a list, also for one job, not {type(after).__name__}: after=[handle]")
-    named: dict[str | int, None] = {}
-    for each in after:
-        if isinstance(job_id := getattr(each, "id", each), str):
-            named[check_id(job_id)] = None
-        elif isinstance(each, int) and not isinstance(each, bool) and each >= 0:
-            named[each] = None
-        else:
-            shown = each if isinstance(each, int) else type(each).__name__  # a call would show its arguments
-            raise JobRefusedError("after", shown, "must be a handle, a job id, or a position in enqueue_many() from 0")
-        if len(named) > BATCH_LIMIT:
-            raise JobRefusedError("after", len(named), f"jobs are too many; one job waits for at most {BATCH_LIMIT:,}")
-    return tuple(named)
-
-
-def _check_tags(given: Iterable[str], limits: JobLimits) -> tuple[str, ...]:
-    tags = check_list("tags", given, limits.tags)
-    if len(tags) > limits.tags:
-        raise JobRefusedError("tags", list(tags), f"are too many; a job has at most {limits.tags}")
-    return tuple(dict.fromkeys(check_text("tag", tag, TAG_LIMIT) for tag in tags))

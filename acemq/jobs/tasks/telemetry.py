@@ -1,4 +1,4 @@
-"""Metrics, spans and trace headers of jobs. Without an OpenTelemetry SDK nothing is computed."""
+"""The telemetry of jobs. Without an OpenTelemetry SDK, no metric, span or trace header is computed."""
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Mapping
@@ -169,7 +169,7 @@ class JobTelemetry:
         return instrument.series(tags | limited)
 
 
-# Reports dead jobs, whether their own run or the store has decided that.
+# Reports of dead jobs, whether their own run or the store has decided that
 
 
 def error_line(error_type: str | None, text: str | None) -> str:
@@ -181,7 +181,9 @@ class DeathReports:
     """Hands each death to the log, `on_diagnostic` and the metrics, and keeps a summary for the health."""
 
     def __init__(self, tasks: Container[str], report: Reporter, telemetry: JobTelemetry) -> None:
-        self.tasks, self._report, self._telemetry = tasks, report, telemetry
+        self.tasks = tasks
+        self._report = report
+        self._telemetry = telemetry
         self.count = 0
         self.summary = ""
         """Empty until a job has died."""

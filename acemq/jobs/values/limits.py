@@ -1,4 +1,4 @@
-"""Rate limits, circuit breakers, retention, and the capabilities of a store."""
+"""The limits under which jobs start and are kept: rates, costs, breakers, retention, a store's capabilities."""
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
@@ -19,6 +19,15 @@ LONGEST_PERIOD = timedelta(days=366)
 LONGEST_RETENTION = timedelta(days=36_530)
 CANCELLED_RETENTION = timedelta(days=30)
 _NOT_GIVEN: Any = msgspec.UNSET
+COST_HEADER = "acemq-cost"
+GROUP_RATE_HEADER = "acemq-group-rate"
+"""Replaces the `group_rate` of the task. `1000/60.0` is a rate of 1,000 in 60 seconds."""
+ENDED_HOLD_KEPT = timedelta(hours=1)
+"""A store remembers the hold of a group so long after its end, because the lag of its jobs counts from there."""
+LONGEST_EXCESS = timedelta(days=1)
+"""One job takes at most so long of a rate, or one period if that is longer."""
+LONGEST_LEAD = timedelta(days=1)
+"""A start or a lease that lies further ahead is from a clock that has been set back since, and does not count."""
 
 
 class Rate(msgspec.Struct, frozen=True):
@@ -217,17 +226,6 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
 
 
 # The cost of a job and the rate of its group. Both are headers, and a damaged one counts as missing.
-
-
-COST_HEADER = "acemq-cost"
-GROUP_RATE_HEADER = "acemq-group-rate"
-"""Replaces the `group_rate` of the task. `1000/60.0` is a rate of 1,000 in 60 seconds."""
-ENDED_HOLD_KEPT = timedelta(hours=1)
-"""A store remembers the hold of a group so long after its end, because the lag of its jobs counts from there."""
-LONGEST_EXCESS = timedelta(days=1)
-"""One job takes at most so long of a rate, or one period if that is longer."""
-LONGEST_LEAD = timedelta(days=1)
-"""A start or a lease that lies further ahead is from a clock that has been set back since, and does not count."""
 
 
 class GroupLimit(msgspec.Struct, frozen=True):

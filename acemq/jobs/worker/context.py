@@ -8,14 +8,13 @@ from typing import Any
 
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
-from acemq.jobs.tasks.store_loop import Outages
+from acemq.jobs.tasks.store_calls import Outages
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import Retention, WorkerRecord
+from acemq.jobs.worker.built_in_tasks import make_cancel_task, make_wake_task
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.jobs.worker.options import WorkerSettings
-from acemq.jobs.worker.workflow.child_cancels import make_cancel_task
-from acemq.jobs.worker.workflow.child_jobs import make_wake_task
 
 
 class WorkerContext:
@@ -41,7 +40,10 @@ class WorkerContext:
         self.store = runtime.store_for_worker()
         self.clock = runtime.clock
         self.retention = retention
-        self.middlewares, self.settings, self.describe, self.stop = middlewares, settings, describe, stop
+        self.middlewares = middlewares
+        self.settings = settings
+        self.describe = describe
+        self.stop = stop
         self.loop = asyncio.get_running_loop()
         self.loop_thread = threading.get_ident()
         self.outages = Outages(self.store.name, self.clock, runtime.report)

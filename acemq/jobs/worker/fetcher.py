@@ -32,7 +32,7 @@ from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.formats.ids import new_job_id
 from acemq.jobs.stores import StartingFetches
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
-from acemq.jobs.tasks.store_loop import try_again
+from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.jobs.values.limits import cost_of, group_limit_of
 from acemq.jobs.worker.context import WorkerContext

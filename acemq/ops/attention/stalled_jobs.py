@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.tasks.children import read_statuses
+from acemq.jobs.tasks.child_counts import read_statuses
 from acemq.jobs.tasks.signals import STALLED_WAITS, is_stalled
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.base.wording import quoted

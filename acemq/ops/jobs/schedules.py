@@ -11,7 +11,7 @@ from acemq.jobs import Actor, JobHandle, Jobs, Occurrence, Page, ScheduleRecord,
 from acemq.jobs.formats.headers import QUEUE_OF_TASK_HEADER
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.schedules.planning import cron_of, overdue_since
-from acemq.jobs.tasks.task import Call, EnqueueOptions
+from acemq.jobs.tasks.calls import Call, EnqueueOptions
 from acemq.jobs.values import AuditRecord
 from acemq.jobs.values.schedules import ScheduledCall
 

@@ -6,7 +6,7 @@ import pytest
 
 from acemq import FatalError, JobFailedError
 from acemq.jobs import BlockingJobs, JobContext, Jobs
-from acemq.jobs.tasks.children import CHILD_DEATH
+from acemq.jobs.tasks.child_counts import CHILD_DEATH
 from acemq.testing import JobsHarness
 from tests.jobs.workflows.kills import open_world
 

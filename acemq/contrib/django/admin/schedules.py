@@ -33,8 +33,8 @@ from acemq.contrib.django.project import Project, aliases, projects
 from acemq.errors import ConfigurationError, ScheduleError
 from acemq.jobs import Actor, Jobs, Misfire, Overlap, ScheduleRecord
 from acemq.jobs.jobs import tasks_of
+from acemq.jobs.tasks.calls import Call
 from acemq.jobs.tasks.records import REDACTED
-from acemq.jobs.tasks.task import Call
 from acemq.ops.base.sources import reason_of
 from acemq.ops.jobs import schedules as ops
 from acemq.ops.jobs.schedules import ScheduleReport

@@ -27,6 +27,9 @@ from acemq.jobs.worker.children.soft_timeouts import interrupt
 
 log = logging.getLogger("acemq")
 
+STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+_PROGRAM = "import sys; sys.path[:] = sys.argv[3:]; from acemq.jobs.worker.children.main import main; main()"
+
 
 class NotStartedError(Exception):
     """The system has no process, file or thread left. That is no failure of a job."""
@@ -181,11 +184,7 @@ def _answer(question: Question, run: RunControl) -> Reply:
         return Reply(dumps(error), True)
 
 
-# Starts a child process, and ties it to the life of the worker. All that differs between systems is here.
-
-
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
-_PROGRAM = "import sys; sys.path[:] = sys.argv[3:]; from acemq.jobs.worker.children.main import main; main()"
+# Starting a child, and tying it to the life of the worker. All that differs between systems is here.
 
 
 @contextmanager

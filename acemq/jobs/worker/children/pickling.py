@@ -18,6 +18,12 @@ from acemq.engine.telemetry import text_of
 from acemq.errors import ConfigurationError
 from acemq.jobs.tasks.task import Task
 
+MAIN_IN_CHILD = "__mp_main__"
+"""Name of the worker's main module in a child. `multiprocessing` uses the same."""
+MAX_CHAIN_LENGTH = 20
+
+type Loads = Callable[[bytes], Any]
+
 
 class MainModule(msgspec.Struct, frozen=True):
     """The script or module with which the worker was started."""
@@ -97,18 +103,6 @@ def _unpack(packed: PackedError) -> BaseException:
     return packed.unpack(loads)
 
 
-# Exceptions on their way between processes. They keep class, text, attributes, causes and traceback.
-#
-# Pickle alone drops tracebacks and causes, and breaks on a class whose `__init__` has parameters of its own.
-
-
-MAIN_IN_CHILD = "__mp_main__"
-"""Name of the worker's main module in a child. `multiprocessing` uses the same."""
-MAX_CHAIN_LENGTH = 20
-
-type Loads = Callable[[bytes], Any]
-
-
 class _Frame(msgspec.Struct, frozen=True):
     module: str
     file: str
@@ -118,7 +112,12 @@ class _Frame(msgspec.Struct, frozen=True):
 
 
 class PackedError(msgspec.Struct, frozen=True, kw_only=True):
-    """Each part is pickled alone, so that a socket in one attribute does not cost the others. Empty: it cannot be."""
+    """An exception on its way between processes. It keeps class, text, attributes, causes and traceback.
+
+    Each part is pickled alone, so that a socket in one attribute does not cost the others. Empty: it cannot be.
+
+    Pickle alone drops tracebacks and causes, and breaks on a class whose `__init__` has parameters of its own.
+    """
 
     whole: bytes
     classes: list[bytes]

@@ -61,7 +61,10 @@ class _StepInBlock:
     def __init__(
         self, database: Any, step: str, refuse: Callable[[Exception], NoReturn], *, may_have_once: bool
     ) -> None:
-        self._database, self._step, self._refuse, self._may_have_once = database, step, refuse, may_have_once
+        self._database = database
+        self._step = step
+        self._refuse = refuse
+        self._may_have_once = may_have_once
         self._is_refused = False
         self._has_failed_read = False
 
@@ -114,11 +117,11 @@ def _has_state(error: BaseException, sqlstate: str) -> bool:
     return any(getattr(each, name, None) == sqlstate for each in error_chain(error) for name in ("sqlstate", "pgcode"))
 
 
-# The error for a step that leaves a write or a lock in the transaction of its task.
-
-
 def left_write_error(step: str, *, may_have_once: bool, has_once: bool = False, or_else: str = "") -> FatalError:
-    """`may_have_once`: whether the step's record can join that transaction. `or_else` is a second remedy."""
+    """Return the error for a step that leaves a write or a lock in the transaction of its task.
+
+    `may_have_once`: whether the step's record can join that transaction. `or_else` is a second remedy.
+    """
     remedy = "give the step a transaction of its own, outside of that one"
     if has_once:
         remedy = "write through the session that once() gives the step, and do not pass it that of the task"

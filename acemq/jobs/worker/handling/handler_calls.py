@@ -1,31 +1,28 @@
-"""The three ways to call a job's handler: as a coroutine, in a thread, and in a child process."""
+"""Calls a job's handler: as a coroutine, in a thread, and in a child process."""
 
 import asyncio
 import inspect
 import logging
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent import futures
-from contextlib import contextmanager
-from datetime import datetime, timedelta
-from functools import partial, wraps
-from typing import Any, cast
+from functools import partial
+from typing import cast
 
 lazy from opentelemetry.trace import Span
 
 from acemq._util.aio import shielded
-from acemq._util.aio.portal import is_in_a_loop
 from acemq.core.ack import Ack
-from acemq.core.clock import Clock, Timer
 from acemq.engine.dependencies import is_success
 from acemq.engine.telemetry import within_span
-from acemq.errors import FatalError, JobStoppedError
+from acemq.errors import JobStoppedError
 from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware
 from acemq.jobs.tasks.snooze import is_snooze
-from acemq.jobs.values import FetchedJob, JobOutcome, Snooze
+from acemq.jobs.values import JobOutcome, Snooze
 from acemq.jobs.worker import guards as _guards
 from acemq.jobs.worker.children.child import NotStartedError
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.plain_context import PlainContext
 from acemq.jobs.worker.settling.failures import BUSY_DELAY
 from acemq.jobs.worker.workflow.branches import Suspended
 lazy from acemq.jobs.worker.handling.job_run import JobRun
@@ -47,7 +44,9 @@ class JobHandlerCall(ABC):
     """The handler was cancelled and has ended. Only the cleanup of its dependencies remains."""
 
     def __init__(self, run: JobRun, worker: WorkerContext, context: JobContext) -> None:
-        self._run, self._worker, self._context = run, worker, context
+        self._run = run
+        self._worker = worker
+        self._context = context
         self._first = (context,) if run.task.arguments.takes_context else ()
 
     @abstractmethod
@@ -152,9 +151,11 @@ class ThreadCall(JobHandlerCall):
         return result
 
     def _call(self, /, *first: object, **dependencies: object) -> object:
-        run, context = self._run, self._context
+        run = self._run
+        context = self._context
         assert isinstance(context, PlainContext)
-        result, has_failed = None, False
+        result = None
+        has_failed = False
         run.note_handler_called()
         try:
             result = run.task.function(*first, **run.arguments, **dependencies)
@@ -185,19 +186,17 @@ class ThreadCall(JobHandlerCall):
 
 class ChildCall(JobHandlerCall):
     async def start(self) -> object:
-        run, children = self._run, self._worker.children
+        run = self._run
+        children = self._worker.children
         assert children is not None
         try:
             with run.limit.postponed():  # The child may have to start, and to import the function.
                 child = await children.take(run.task, self._worker.runtime.on_child_start)
             run.note_handler_called()
-            return await children.run(child, run.job, run, run.limit.seconds_left)
+            return await children.run(child, run.task, run.job, run, run.limit.seconds_left)
         except NotStartedError as error:
             log.warning("job %s is put off, as no child process can be started: %s", run.job.job.id, error)
             return Snooze(job=run.job.job, delay=BUSY_DELAY)
-
-
-# The middlewares and the span around a job's handler.
 
 
 async def call_through(
@@ -208,7 +207,7 @@ async def call_through(
     *,
     is_saga: bool,
 ) -> object:
-    """Return the result of `handle`, or the `Ack` with which a middleware has replaced it."""
+    """Call `handle` within the middlewares and the span. Return its result, or the `Ack` that has replaced it."""
     decided = cast("object", None)
 
     async def innermost() -> object:
@@ -230,144 +229,3 @@ async def call_through(
     if isinstance(result, Ack) and not isinstance(decided, JobOutcome | BaseException):
         return result
     return decided
-
-
-# The time limit of one run.
-
-
-class RunLimit:
-    """Counts from its creation. It stands still while the run waits for something that is not the handler's work."""
-
-    extra_seconds = 0.0
-    """The pauses, and the time that a replay has spent on recorded timers."""
-    _pauses = 0
-    _paused_at = 0.0
-    _is_postponed = False
-    _on_timeout: Callable[[], None] | None = None
-    _timer: Timer | None = None
-
-    def __init__(self, clock: Clock, timeout: timedelta) -> None:
-        self._clock, self._timeout = clock, timeout
-        self.began_at = clock.monotonic()
-
-    @property
-    def seconds_left(self) -> float:
-        ends_at = self.began_at + (self._timeout.total_seconds() + self.extra_seconds)
-        return ends_at - (self._paused_at if self._pauses else self._clock.monotonic())
-
-    def watch(self, on_timeout: Callable[[], None]) -> None:
-        self._on_timeout = on_timeout
-        self._set_timer()
-
-    def stop(self) -> None:
-        self._on_timeout = None
-        if self._timer is not None:
-            self._set_timer()
-
-    def extend(self, seconds: float) -> None:
-        self.extra_seconds += seconds
-        self._set_timer()
-
-    @contextmanager
-    def paused(self) -> Generator[None]:
-        """The time in this block does not count. Such blocks may overlap."""
-        if not self._pauses:
-            self._paused_at = self._clock.monotonic()
-        self._pauses += 1
-        self._set_timer()
-        try:
-            yield
-        finally:
-            self._pauses -= 1
-            if not self._pauses:
-                self.extend(self._clock.monotonic() - self._paused_at)
-
-    @contextmanager
-    def postponed(self) -> Generator[None]:
-        """The time in this block counts neither toward the limit nor toward the duration of the run."""
-        entered_at = self._clock.monotonic()
-        self._is_postponed = True
-        self._set_timer()
-        try:
-            yield
-        finally:
-            self._is_postponed = False
-            self.began_at += self._clock.monotonic() - entered_at
-            self._set_timer()
-
-    def _set_timer(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
-        if self._on_timeout is not None and not (self._pauses or self._is_postponed):
-            self._timer = self._clock.call_later(self.seconds_left, self._on_timeout)
-
-
-# The context of a task without `async`, which would skip each step or wait that it calls without `_sync`.
-#
-# That call cannot fail at once, as the function may return the coroutine, or pass it to an event loop.
-
-
-def _noted(method: Callable[..., Any]) -> Any:
-    @wraps(method)
-    def call(job: PlainContext, /, *args: object, **kwargs: object) -> object:
-        coroutine = method(job, *args, **kwargs)
-        if not is_in_a_loop():
-            job.coroutines.append((method.__name__, coroutine))
-        return coroutine
-
-    return call
-
-
-def _checked(method: Callable[..., Any]) -> Any:
-    @wraps(method)
-    def call(job: PlainContext, /, *args: object, **kwargs: object) -> object:
-        job.check_all_awaited()
-        return method(job, *args, **kwargs)
-
-    return call
-
-
-class PlainContext(JobContext):
-    """After a call that was never awaited, no step or wait begins, and the job cannot succeed."""
-
-    __slots__ = ("_wait_for_loop", "coroutines")
-
-    def __init__(self, job: FetchedJob, run: JobRun, started_at: datetime) -> None:
-        super().__init__(job, run, started_at)
-        self._wait_for_loop = run.wait_for_loop
-        self.coroutines: list[tuple[str, Coroutine[Any, Any, object]]] = []
-
-    def check_all_awaited(self) -> None:
-        for name, coroutine in self.coroutines:
-            if self._is_unawaited(coroutine):
-                raise FatalError(f"job.{name}() was never awaited; in a task without `async`, call job.{name}_sync()")
-
-    def close(self) -> None:
-        """The coroutines refer to this context, and would keep the job in memory."""
-        while self.coroutines:
-            _, coroutine = self.coroutines.pop()
-            if self._is_unawaited(coroutine):
-                coroutine.close()
-
-    def _is_unawaited(self, coroutine: Coroutine[Any, Any, object]) -> bool:
-        if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
-            self._wait_for_loop()
-        return inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED
-
-    # In a circle of imports, mypy does not yet know the type of a decorated method.
-    step = _noted(JobContext.step)
-    step_sync = _checked(JobContext.step_sync)
-    changed = _noted(JobContext.changed)  # type: ignore[has-type]
-    changed_sync = _checked(JobContext.changed_sync)
-    now = _noted(JobContext.now)  # type: ignore[has-type]
-    sleep = _noted(JobContext.sleep)  # type: ignore[has-type]
-    sleep_sync = _checked(JobContext.sleep_sync)
-    wait_for = _noted(JobContext.wait_for)
-    wait_for_sync = _checked(JobContext.wait_for_sync)
-    wait_for_any = _noted(JobContext.wait_for_any)  # type: ignore[has-type]
-    wait_for_any_sync = _checked(JobContext.wait_for_any_sync)
-    wait_for_jobs = _noted(JobContext.wait_for_jobs)
-    wait_for_jobs_sync = _checked(JobContext.wait_for_jobs_sync)
-    finish_in = _noted(JobContext.finish_in)  # type: ignore[has-type]
-    finish_in_sync = _checked(JobContext.finish_in_sync)

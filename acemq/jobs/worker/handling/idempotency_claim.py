@@ -15,15 +15,18 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.sagas import has_begun
 from acemq.jobs.stores.signals import name_and_number, receipt_of, signal_entry, signals_for
+from acemq.jobs.tasks.calls import JobIdempotency
 from acemq.jobs.tasks.signals import open_waits, unread_signals
-from acemq.jobs.tasks.store_loop import try_again
-from acemq.jobs.tasks.task import JobIdempotency, Task
+from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import CompletedKey, FetchedJob, JobClaim, JobView, KeptResult, Signal, Snooze, Succeed
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.settling.failures import BUSY_DELAY
 
 type ReportUnread = Callable[[Sequence[str]], None]
 """Reports the signals of a duplicate that its original has not taken."""
+LONGEST_PAUSE = timedelta(minutes=10)
+"""How late the duplicate of a suspended job notices its end, at most. The pause grows with the duplicate's age."""
 
 
 class ClaimOfJob:
@@ -38,7 +41,9 @@ class ClaimOfJob:
     """Another job has done the work, but this one is a saga that has begun."""
 
     def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any]) -> None:
-        self._worker, self._job, self._task = worker, job, task
+        self._worker = worker
+        self._job = job
+        self._task = task
 
     async def make(
         self, idempotency: JobIdempotency, arguments: Mapping[str, object], report_unread: ReportUnread
@@ -98,14 +103,12 @@ def _storable_key(key: object) -> str:
     return f"sha256:{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
 
 
-# A job whose idempotency key another job has. Its sender may know only this one, and send it the other's signals.
-
-
-LONGEST_PAUSE = timedelta(minutes=10)
-"""How late the duplicate of a suspended job notices its end, at most. The pause grows with the duplicate's age."""
-
-
 class Duplicate:
+    """A job whose idempotency key another job has.
+
+    Its sender may know only this one, and send it the other's signals.
+    """
+
     def __init__(self, store: JobStore, job: FetchedJob, original: str | None) -> None:
         self._store = store
         self._job = job

@@ -1,139 +1,82 @@
 """One run of a job: read what it depends on, check its version, claim its key, call the handler, and end.
 
-The steps come first. `RunLimit` has the time limit, a `JobHandlerCall` the place in which the handler runs,
-`Workflow` its steps and waits, and `OwnEnd` the transaction in which it ends its own job.
+The steps come first. `RunState` has the state, `RunLimit` the time limit, a `JobHandlerCall` the place in which the
+handler runs, `Workflow` its steps and waits, and `OwnEnd` the transaction in which it ends its own job.
 """
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Generator, Mapping
+from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 lazy from opentelemetry.trace import Span
 lazy from sqlalchemy import Connection
 lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 lazy from sqlalchemy.orm import Session
 
-from acemq._drivers.sentry import SentryScope, enter_scope
+from acemq._drivers.sentry import enter_scope
 from acemq._guards import STARTED_WORK, StartedWork
 from acemq._util.aio import shield_from_anyio
 from acemq._util.aio.threads import run_scope
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, sleep
 from acemq.core.time_limit import OUTSIDE_TIME_LIMIT
-from acemq.engine.dependencies import is_success
-from acemq.engine.telemetry import JOB_RETRYING, JOB_SIGNAL_UNREAD, Diagnostic
-from acemq.errors import FatalError, LeaseLostError, StoreError
+from acemq.errors import CapabilityError, FatalError, StoreError
 from acemq.jobs.formats.notes import last_progress
-from acemq.jobs.stores.signals import ENDED, Restarts, is_progress
+from acemq.jobs.stores import TransactionalJobWriter
+from acemq.jobs.stores.signals import Restarts, is_progress
+from acemq.jobs.tasks.calls import JobIdempotency
 from acemq.jobs.tasks.context import CURRENT_JOB, CancelReason, JobContext
-from acemq.jobs.tasks.signals import describe_unread
+from acemq.jobs.tasks.once import ONCE_TRANSACTION
 from acemq.jobs.tasks.snooze import JobRestart
-from acemq.jobs.tasks.store_loop import try_again
-from acemq.jobs.tasks.task import Call, JobIdempotency, Task
+from acemq.jobs.tasks.store_calls import try_again
+from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import (
     Bury,
-    CompletedKey,
-    DeadReason,
-    EncodedResult,
     FetchedJob,
     JobOutcome,
     JobRecord,
-    KeptResult,
-    Progress,
     Snooze,
     Succeed,
 )
-from acemq.jobs.worker.children.context import refuse_steps
+from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.dependency_results import read_dependency_results
-from acemq.jobs.worker.handling.handler_calls import (
-    ChildCall,
-    CoroutineCall,
-    JobHandlerCall,
-    PlainContext,
-    RunLimit,
-    ThreadCall,
-    call_through,
-)
+from acemq.jobs.worker.handling.end_in_transaction import write_end, write_end_sync
+from acemq.jobs.worker.handling.handler_calls import ChildCall, CoroutineCall, JobHandlerCall, ThreadCall, call_through
 from acemq.jobs.worker.handling.idempotency_claim import ClaimOfJob
-from acemq.jobs.worker.handling.own_end import EndInTransaction, OwnEnd
+from acemq.jobs.worker.handling.other_builds import LeftJobs
+from acemq.jobs.worker.handling.own_end import OwnEnd
+from acemq.jobs.worker.handling.plain_context import PlainContext
+from acemq.jobs.worker.handling.run_limit import RunLimit
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.handling.versions import take_over
 from acemq.jobs.worker.once.records import TaskRecord
-from acemq.jobs.worker.settling.failures import BUSY_DELAY, Abandoned, decide, is_sure_retry
-from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, is_suspension, note_branch
+from acemq.jobs.worker.settling.failures import BUSY_DELAY, Abandoned
+from acemq.jobs.worker.workflow.branches import HANDLER_CALL, Branches, Suspended, is_suspension, note_branch
 from acemq.jobs.worker.workflow.findings import WorkflowFindings
 from acemq.jobs.worker.workflow.workflow import Workflow
-lazy from acemq.jobs.worker.handling.other_builds import LeftJobs
 
 type OnEnd = Callable[[JobRun, object], None]
 """Takes a run that has ended, and the value or error of its handler."""
 
 
-class JobRun:
-    """A job, from its fetch to its settlement. Other files read its attributes, and only its methods set them.
+class JobRun(RunState):
+    """Drives a job from its fetch to its settlement. `RunState` has the attributes that the other parts read."""
 
-    Two of its parts are there for others to write to: `findings` for steps, waits and sagas, and `own_end` for
-    `finish_in` and `once`.
-    """
-
-    # Most runs change few attributes, so the class has their first values.
-
-    # What the worker knows before the handler runs
-    arguments: Mapping[str, object]
-    refusal: Bury | Snooze | None = None
-    """The outcome of a job that cannot run."""
-    is_above_version = False
-    results: Mapping[str, Any] = frozendict()
-    """Results of the jobs that it has waited for."""
-    first_entries: dict[str, EncodedResult] | None = None
-    """The records of the job, if the check of its version has read them."""
-    claim: ClaimOfJob | None = None
-
-    # The running handler
-    has_begun = False
-    _is_handler_called = False
-    """Middlewares, dependencies and the start of a child process come before that."""
-    limit: RunLimit
-    span: Span | None = None
-    sentry_scope: SentryScope | None = None
     workflow: Workflow | None = None
     """It is made by the first step or wait."""
-    dependencies: Sequence[object] = ()
-    branches: Branches | None = None
-    ended_calls: tuple[object, ...] = ()
-    progress: Progress | None = None
-    stored_progress: Progress | None = None
+    _is_handler_called = False
+    """Middlewares, dependencies and the start of a child process come before that."""
     _task: asyncio.Task[None] | None = None
     _call: JobHandlerCall | None = None
-
-    # Its cancellation
-    cancelled: CancelReason | None = None
-    """The first reason counts, unless the lease is lost later."""
-    cancelled_at = 0.0
-    is_cancel_requested = False
-    """A saga was cancelled, or another job has done its work. Its run goes on, as it must undo the steps."""
-    kept_lock: str | None = None
-    """The handler has outlasted its time to end, and the worker waits for it because the job has this lock."""
-    _has_seen_stop = False
     _grace: Timer | None = None
     _left: asyncio.Future[object] | None = None
-
-    # Its end
-    is_over = False
-    """The run has ended or was abandoned. Its handler can no longer change the job."""
-    ended_at = 0.0
-    result: KeptResult | None = None
-    completed: CompletedKey | None = None
-    """The idempotency key that its success completes."""
-    error: BaseException | None = None
     _was_resumable: bool | None = None
-    is_repeatable = False
-    """acemq has ended the run, and not its handler. If the job is unreadable, it is left for another build."""
 
     def __init__(
         self,
@@ -147,15 +90,16 @@ class JobRun:
         expires_at: datetime | None,
     ) -> None:
         """`on_overrun` is called if the handler outlasts `stop_grace`. It must call `abandon` or `keep_lock`."""
-        self._worker, self.job, self.task = worker, job, task
-        self._on_end, self._on_overrun = on_end, on_overrun
+        self._worker = worker
+        self.job = job
+        self.task = task
         self.renewed_at = leased_at
-        """The moment before the last call that began or renewed its lease, by the worker's clock."""
         self.expires_at = expires_at
-        """The time at which the job expires, by the worker's clock."""
         self.started = StartedWork(on_task=note_branch)
         self.findings = WorkflowFindings()
         self.own_end = OwnEnd()
+        self._on_end = on_end
+        self._on_overrun = on_overrun
 
     # The steps of a run, in their order
 
@@ -204,8 +148,12 @@ class JobRun:
 
     def _enter(self) -> tuple[JobContext, JobHandlerCall]:
         """Make this the current job of its task, and choose where the handler runs."""
-        task, worker = self.task, self._worker
-        context = (JobContext if task.is_async else PlainContext)(self.job, self, worker.clock.now())
+        task = self.task
+        worker = self._worker
+        if task.is_async:
+            context = JobContext(self.job, self, worker.clock.now())
+        else:
+            context = PlainContext(self.job, self, worker.clock.now(), self.wait_for_loop)
         CURRENT_JOB.set(context)
         STARTED_WORK.set(self.started)
         OUTSIDE_TIME_LIMIT.set(self.limit.paused)
@@ -247,7 +195,8 @@ class JobRun:
     async def _check_version(self) -> Bury | Snooze | None:
         self.first_entries = {}
         if outcome := await take_over(self._worker.store, self.job, self.task, self.first_entries):
-            self.is_repeatable = self.is_above_version = True
+            self.is_repeatable = True
+            self.is_above_version = True
         return outcome
 
     async def _claim_key(self, idempotency: JobIdempotency) -> Succeed | Snooze | None:
@@ -289,19 +238,6 @@ class JobRun:
             return False
         return isinstance(result, JobRestart) or (self.has_finished_waits and self.is_chosen_end(result))
 
-    @property
-    def has_finished_waits(self) -> bool:
-        return self.first_entries is not None and any(name.startswith(ENDED) for name in self.first_entries)
-
-    def is_chosen_end(self, result: object) -> bool:
-        """Whether the handler's code ends the job on purpose: it returns, rejects it, or raises a fatal error."""
-        if isinstance(result, JobOutcome) or self.task.defaults.is_saga:
-            return False
-        if is_success(result) or isinstance(result, JobRestart):
-            return True
-        outcome = self.decide(result)
-        return isinstance(outcome, Bury) and outcome.reason in (DeadReason.FATAL, DeadReason.REJECTED)
-
     def _end(self, result: object) -> None:
         if not self.is_over:
             thread = self._call.thread if self._call else None
@@ -334,22 +270,8 @@ class JobRun:
             if thread is not None:
                 self._worker.threads.abandon(thread, self.job.task)
 
-    def decide(self, result: object) -> JobOutcome | None:
-        """Return what becomes of the job if its handler ends with this result."""
-        outcome = decide(
-            self.job.job,
-            result,
-            self.task,
-            self.attempt,
-            self.cancelled,
-            is_resumable=self._is_resumable,
-            on_throttled=self.findings.note_throttled,
-        )
-        return self.findings.amend(outcome, result)
-
     @property
     def _is_resumable(self) -> bool:
-        """Whether another run would repeat no work: the handler has not begun, or its workflow is between steps."""
         if self._was_resumable is not None:
             return self._was_resumable
         if (workflow := self.workflow) is not None:
@@ -463,23 +385,6 @@ class JobRun:
             await self.workflow.turns.end_call(branches, error)
             self.raise_fault()
 
-    def check_return(self, result: object) -> None:
-        """Raise if the handler may have left its work because of `job.cancelled`, or meant to restart.
-
-        Call it before any commit.
-        """
-        if isinstance(result, Call) and self.task.declares_restart:
-            raise FatalError(
-                "the task has returned a call, which restarts nothing; "
-                "return JobRestart(task.call(…)), and then requeue the job"
-            )
-        if result is None and self._has_seen_stop and not self.is_suspended and self.own_end.transaction is None:
-            raise FatalError(
-                f"the task has returned None after job.cancelled was '{self.cancelled}', so it may be half done; "
-                "to stop, call job.raise_if_cancelled(), or return Ack.accept() if no work is left; "
-                "then requeue the job"
-            )
-
     @property
     def is_suspended(self) -> bool:
         return self.workflow is not None and self.workflow.turns.snooze is not None
@@ -497,12 +402,6 @@ class JobRun:
             finally:
                 fault.__context__ = context  # Python has replaced it with the exception that has left the handler.
 
-    def will_retry(self, error: Exception) -> bool:
-        """Whether the job would run again if its handler raised this error now."""
-        age = self._worker.clock.now() - self.job.scheduled_for
-        time_left = None if (max_age := self.task.defaults.max_age) is None else max_age - age
-        return is_sure_retry(self.decide(error), self.attempt, self.job.max_attempts, time_left)
-
     async def pause(self, delay: timedelta) -> None:
         """Wait for the worker's clock. A test harness then moves that at once."""
         await sleep(self._worker.clock, delay.total_seconds())
@@ -511,23 +410,6 @@ class JobRun:
         """Block the handler's thread until each coroutine that it has passed to the worker's event loop has begun."""
         if not self.is_over and threading.get_ident() != self._worker.loop_thread:
             asyncio.run_coroutine_threadsafe(asyncio.sleep(0), self._worker.loop).result()
-
-    def report_step_retry(self, step: str, delay: timedelta, error: Exception) -> None:
-        text = f"step {step!r} runs again in {delay.total_seconds():.1f} s after {type(error).__qualname__}"
-        self._warn(JOB_RETRYING, text, self.task.report.shown(error))
-
-    def report_unread(self, signals: Sequence[str]) -> None:
-        if signals:
-            self._warn(JOB_SIGNAL_UNREAD, describe_unread(signals))
-
-    def _warn(self, name: str, text: str, error: BaseException | None = None) -> None:
-        job = self.job
-        text = f"{text} [task={job.task} fence={job.job.fence}]"
-        self._worker.runtime.report(Diagnostic(name, "warning", text, job.queue, None, job.job.id, self.attempt, error))
-
-    @property
-    def worker_context(self) -> WorkerContext:
-        return self._worker
 
     # For the context
 
@@ -566,16 +448,8 @@ class JobRun:
         if self.workflow is not None:
             self.workflow.steps.note_seen_stop()
 
-    def report_progress(self, progress: Progress) -> None:
-        if not self.is_over:
-            self.progress = progress
-            if not self._worker.has_progress.is_set():
-                with suppress(RuntimeError):  # the event loop has ended
-                    self._worker.loop.call_soon_threadsafe(self._worker.has_progress.set)
-
     @property
     def is_replaying(self) -> bool:
-        """Whether the handler may still be on its way to its last suspension. Its reports of progress are old then."""
         if self.workflow is not None and self.workflow.turns.has_begun:
             return self.workflow.turns.replay.is_before_suspension
         if self.first_entries:
@@ -583,27 +457,37 @@ class JobRun:
         return self.workflow is not None and not self.workflow.journal.is_read
 
     async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None:
-        await EndInTransaction(self, self._worker).write(within, result)
+        with self._writing_end("finish_in") as store:
+            await write_end(self, store, within, result)
 
     def finish_in_sync(self, within: Session | Connection, result: object) -> None:
-        EndInTransaction(self, self._worker).write_sync(within, result)
+        with self._writing_end("finish_in_sync") as store:
+            write_end_sync(self, store, within, result)
 
-    # For the heartbeats and the settlement
-
-    @property
-    def lease_left(self) -> float:
-        """Seconds until another worker may recover the job."""
-        return (
-            self.renewed_at + self._worker.settings.heartbeat_timeout.total_seconds() - self._worker.clock.monotonic()
-        )
-
-    @property
-    def has_lease(self) -> bool:
-        return not self.is_over and self.cancelled is not CancelReason.LEASE_LOST and self.lease_left > 0
+    @contextmanager
+    def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:
+        store = self._worker.store
+        if self.task.defaults.process:
+            refuse_finish_in(self.task.name)
+        if ONCE_TRANSACTION.get() is not None:
+            raise FatalError(f"{call}() is inside once(), which writes the record by itself; remove the call")
+        if self.task.defaults.is_saga:
+            raise FatalError(f"{call}() would end the job in the middle of its saga; commit without it")
+        if not store.capabilities.transactional:
+            raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
+        if self.is_over:
+            raise self.lease_lost_error()
+        if self.is_suspended or self.fault is not None:
+            raise Suspended(f"{call}() comes after a wait that has not ended")
+        if self.workflow is not None or self.has_finished_waits:
+            self.steps.check_early_end()
+        with self.own_end.writing():
+            yield cast("TransactionalJobWriter", store)
 
     def shares_worker_with(self, other: JobRecord) -> bool:
         """A harness serves all queues, so there the workers of the `App` decide. A child knows only its own queue."""
-        worker, own = self._worker, self.job.queue
+        worker = self._worker
+        own = self.job.queue
         if worker.children is not None:
             queues = worker.describe().queues
         elif self.task.defaults.process:
@@ -612,19 +496,7 @@ class JobRun:
             queues = (own, *(queue for served in worker.queues_of_workers if own in served for queue in served))
         return not self.is_over and other.queue in queues and other.task in worker.runtime.tasks
 
-    def lease_lost_error(self) -> LeaseLostError:
-        return LeaseLostError(f"job {self.job.job.id}", self.job.job.fence)
-
-    def note_heartbeat(self, sent_at: float, progress: Progress | None) -> None:
-        """The store has renewed the lease, and has saved this progress."""
-        self.renewed_at = max(self.renewed_at, sent_at)
-        if progress is not None:
-            self.stored_progress = progress
-
-    @property
-    def attempt(self) -> int:
-        """The number by which the store counts this run."""
-        return 1 if self.findings.has_new_attempts else self.job.attempt + 1
+    # For the settlement
 
     def note_shutdown(self) -> None:
         """The end of the program has ended the handler."""

@@ -21,7 +21,7 @@ from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.values import Acted, Actor, Bury, DeadReason, FetchedJob, Snooze
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.dependency_results import DependencyResults
-from acemq.jobs.worker.handling.job_run import JobRun
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.settling.failures import BUSY_DELAY, describe
 from acemq.jobs.worker.settling.reporter import JobReporter
 
@@ -41,7 +41,7 @@ class LeftJobs:
         self._tasks: dict[str, _LeftTask] = {}
         self._latest_tasks: set[str] = set()
 
-    async def decide(self, run: JobRun, unreadable: Bury) -> Snooze | Bury:
+    async def decide(self, run: RunState, unreadable: Bury) -> Snooze | Bury:
         """Return the outcome that leaves the job, or `unreadable` if it has waited long enough."""
         job = run.job
         assert unreadable.failure is not None
@@ -68,7 +68,7 @@ class LeftJobs:
             replaces=None if earlier is None else runs[-1].fence,
         )
 
-    async def check_results(self, run: JobRun, results: DependencyResults) -> Snooze | None:
+    async def check_results(self, run: RunState, results: DependencyResults) -> Snooze | None:
         """Leave a job before its handler begins. After the wait it runs, because it may not need that result."""
         try:
             results.check()

@@ -15,9 +15,9 @@ from acemq.jobs.stores.port import FrameworkJobStore, TransactionalSteps, WriteW
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.tasks.children import enqueued_by
 from acemq.jobs.values import EncodedResult, Succeed
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.workflow.child_ids import MAX_IDS_PER_ENTRY
-from acemq.jobs.worker.workflow.journal import MAX_CHILDREN_IN_STAMP
-lazy from acemq.jobs.worker.handling.job_run import JobRun
+from acemq.jobs.worker.workflow.journal import MAX_CHILDREN_IN_STAMP, Journal
 lazy from acemq.jobs.worker.handling.session_writes import SessionWatch
 lazy from acemq.patterns.once.place import Place
 
@@ -32,7 +32,7 @@ class Record:
     may_call_again = True
     """Whether a run may be repeated after its function has begun."""
 
-    def __init__(self, run: JobRun) -> None:
+    def __init__(self, run: RunState) -> None:
         self.run = run
         self.worker = run.worker_context
         self.children: list[str] = []
@@ -67,23 +67,44 @@ class Record:
         return self.run.cancelled is None and not (self.run.is_over or self.is_in_block)
 
     def refuse(self, error: Exception) -> NoReturn:
-        """End the run with an error that the handler cannot catch."""
+        """End the run with this error."""
+        raise error
+
+
+class _RecordInWorkflow(Record):
+    """The record of a step. `end_run` ends the run with an error that the handler cannot catch."""
+
+    def __init__(self, run: RunState, end_run: Callable[[Exception], NoReturn]) -> None:
+        super().__init__(run)
+        self._end_run = end_run
+
+    def refuse(self, error: Exception) -> NoReturn:
         if self.run.is_over or isinstance(error, LeaseLostError):
             raise error
-        self.run.steps.steps.refuse(error)
+        self._end_run(error)
 
 
-class BlockRecord(Record):
+class BlockRecord(_RecordInWorkflow):
     """Writes nothing, as such a step within an open block is recorded by `blocks.py`."""
 
     is_in_block = True
 
 
-class StepRecord(Record):
-    def __init__(self, run: JobRun, name: str, encode: Callable[[object, Stamp], EncodedResult]) -> None:
-        super().__init__(run)
-        self._name, self._encode = name, encode
-        self._journal = run.steps.journal
+class StepRecord(_RecordInWorkflow):
+    def __init__(
+        self,
+        run: RunState,
+        journal: Journal,
+        end_run: Callable[[Exception], NoReturn],
+        name: str,
+        encode: Callable[[object, Stamp], EncodedResult],
+    ) -> None:
+        if run.is_over:
+            raise run.lease_lost_error()
+        super().__init__(run, end_run)
+        self._name = name
+        self._encode = encode
+        self._journal = journal
         self._store = cast("TransactionalSteps", self.worker.store)
         self._sent: EncodedResult | None = None
 
@@ -128,7 +149,7 @@ class StepRecord(Record):
 class TaskRecord(Record):
     """After an error in the commit, the settlement decides: it changes nothing in a job that has ended."""
 
-    def __init__(self, run: JobRun, *, has_chosen_retry: bool) -> None:
+    def __init__(self, run: RunState, *, has_chosen_retry: bool) -> None:
         super().__init__(run)
         # A program gives a task one attempt because of effects that no rollback undoes.
         self.may_call_again = not (has_chosen_retry and run.task.defaults.retry.max_attempts == 1)
@@ -159,6 +180,3 @@ class TaskRecord(Record):
         if is_rolled_back:
             self.run.own_end.transaction = None
         return self.run.own_end.transaction is None and super().may_repeat(is_rolled_back=is_rolled_back)
-
-    def refuse(self, error: Exception) -> NoReturn:
-        raise error

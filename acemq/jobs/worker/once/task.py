@@ -6,9 +6,11 @@ from typing import Any, cast
 
 from acemq._util.inspection import as_one_partial, signature_of
 from acemq.errors import TaskDefinitionError
-from acemq.jobs.tasks.context import DirectCall, current_job, run_of
+from acemq.jobs.tasks.calls import TaskOptions
+from acemq.jobs.tasks.context import current_job, run_of
+from acemq.jobs.tasks.direct_calls import DirectCall
 from acemq.jobs.tasks.enqueueing import Enqueuer
-from acemq.jobs.tasks.task import Task, TaskOptions
+from acemq.jobs.tasks.task import Task
 from acemq.jobs.worker.once.records import TaskRecord
 lazy from acemq.jobs.worker.handling.job_run import JobRun
 lazy from acemq.jobs.worker.once.claim import JobFunction

@@ -36,13 +36,13 @@ from acemq.jobs.stores.sagas import HALF_DONE_FAULT, IN_STEP, has_begun
 from acemq.jobs.stores.signals import as_entry, begun_waits
 from acemq.jobs.tasks import cancels
 from acemq.jobs.tasks.context import within_step
-from acemq.jobs.tasks.once import once_of
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.snooze import JobRestart
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, JobOutcome, Retry, Snooze
 from acemq.jobs.worker.handling.job_run import JobRun
+from acemq.jobs.worker.once import once_of
 from acemq.jobs.worker.once.records import StepRecord
 from acemq.jobs.worker.sagas.calls import ResultCopies, begin_call, copy_of, time_limit
 from acemq.jobs.worker.settling.failures import decide, describe, is_sure_retry
@@ -194,7 +194,7 @@ class SagaJobRun:
     async def _decide(self, error: BaseException) -> JobOutcome | None:
         """Apply the saga's retry policy to the failure of a step or an undo function."""
         on_throttled = self._run.findings.note_throttled
-        outcome = decide(self._job, error, self._plan.rules, self._tries, None, on_throttled=on_throttled)
+        outcome = decide(self._job, error, self._plan.rules, self._tries, None, self._clock, on_throttled=on_throttled)
         max_age = self._plan.rules.defaults.retry.max_age
         if isinstance(outcome, Retry) and max_age is not None and await self._time_of_retries() >= max_age:
             return Bury(job=self._job, reason=outcome.reason, failure=outcome.failure)
@@ -211,7 +211,7 @@ class SagaJobRun:
         is_stopping = self._cause is None and self._run.is_cancel_requested
         if is_stopping or any(each.is_in(error) for each in self._run.findings.given_up):
             return False
-        outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        outcome = decide(self._job, error, self._plan.rules, self._tries, None, self._clock)
         time_left = None if deadline is None else deadline - self._clock.now()
         return is_sure_retry(outcome, self._tries, self._plan.rules.defaults.retry.max_attempts, time_left)
 
@@ -495,7 +495,7 @@ class SagaJobRun:
         if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
             await workflow.check_records_are_known()
             return (None if isinstance(result, Ack) else result,)
-        if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
+        if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None, self._clock), Snooze):
             return replace(snooze, note=_about(name, "has put the job off"))
         return error_of(result)
 
@@ -513,7 +513,8 @@ class SagaJobRun:
             """A deadlock repeats this call, which may have changed its arguments by then."""
             return written(*map(copy_of, arguments), **dependencies)
 
-        call = function.in_transaction(call_with_copies, StepRecord(self._run, entry.name, encode))
+        record = StepRecord(self._run, self._journal, self._workflow.steps.refuse, entry.name, encode)
+        call = function.in_transaction(call_with_copies, record)
         result = await (call() if function.is_async else self._workflow.steps.commit_in_thread(call))
         if isinstance(result, BaseException):  # Its work is rolled back, so it must not count as done.
             raise result

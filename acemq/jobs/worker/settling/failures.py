@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import Duration, convert_durations
+from acemq.core.clock import Clock, Duration, convert_durations
 from acemq.core.faults import fault_id
 from acemq.core.reasons import contains_error, flatten_errors, reason_text, with_dependency
 from acemq.core.throttling import read_retry_after, wait_from
@@ -114,6 +114,7 @@ def decide(
     task: Task[..., object],
     attempt: int,
     cancelled: CancelReason | None,
+    clock: Clock,
     *,
     is_resumable: bool = False,
     on_throttled: Callable[[timedelta], None] | None = None,
@@ -144,7 +145,7 @@ def decide(
         failure = Failure.TRANSIENT
     else:
         failure = classify(error, task)
-    asked = min(wait_from(_now(task), failure.retry_after), LONGEST_DELAY)
+    asked = min(wait_from(clock.now(), failure.retry_after), LONGEST_DELAY)
     if on_throttled is not None and failure.kind == "throttled":
         on_throttled(asked or _unasked_hold(task, attempt))
     if cancelled is CancelReason.CANCELLED:
@@ -210,10 +211,6 @@ def _abandoned(job: FencedId, task: Task[..., object], attempt: int, cancelled: 
     if task.defaults.retry_after_crash and reason is not DeadReason.CANCELLED:
         return _retry(job, task, attempt, None, reason, failure)
     return Bury(job=job, reason=reason, failure=failure, abandoned=True)
-
-
-def _now(task: Task[..., object]) -> datetime:
-    return task._enqueuer.runtime.clock.now()  # pyright: ignore[reportPrivateUsage]
 
 
 def _unasked_hold(task: Task[..., object], attempt: int) -> timedelta:

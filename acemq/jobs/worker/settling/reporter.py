@@ -30,7 +30,7 @@ from acemq.jobs.values import (
     Succeed,
 )
 from acemq.jobs.values.schedules import Occurrence, ScheduledCall, ScheduleRecord
-from acemq.jobs.worker.handling.job_run import JobRun
+from acemq.jobs.worker.handling.run_state import RunState
 
 _IDS_PER_LINE = 20
 _MAX_FRAMES = 30
@@ -52,7 +52,7 @@ class JobReporter:
         self._count = runtime.telemetry.count
         self._deaths = runtime.deaths
 
-    def settled(self, run: JobRun, outcome: JobOutcome) -> None:
+    def settled(self, run: RunState, outcome: JobOutcome) -> None:
         """The store has recorded an outcome."""
         if self._telemetry.metering or run.span is not None:
             self._measure(run, outcome)
@@ -76,7 +76,7 @@ class JobReporter:
             case GiveBack():
                 self._event(names.JOB_GIVEN_BACK, "info", "interrupted by the stop of its worker", run)
 
-    def committed(self, run: JobRun, outcome: JobOutcome) -> None:
+    def committed(self, run: RunState, outcome: JobOutcome) -> None:
         """The handler's own transaction has recorded the success. `outcome` is how the handler ended after that."""
         self.settled(run, Succeed(job=outcome.job))
         if not isinstance(outcome, Succeed):
@@ -87,7 +87,7 @@ class JobReporter:
             text = f"the job has succeeded by its own commit, but the rest of its handler has not: {why}"
             self._event(names.JOB_FAILED_AFTER_COMMIT, "error", text, run)
 
-    def _measure(self, run: JobRun, outcome: JobOutcome) -> None:
+    def _measure(self, run: RunState, outcome: JobOutcome) -> None:
         if isinstance(outcome, Succeed) and outcome.duplicate_of:
             word = "duplicate"
         elif isinstance(outcome, Snooze) and outcome.failure is not None:
@@ -100,7 +100,7 @@ class JobReporter:
             self._count("idempotency", task=run.job.task, answer=run.claim.answer)
         self._end_span(run, word, has_failed=word == "retried" or isinstance(outcome, Bury))
 
-    def awaits_build(self, run: JobRun, cause: FailureText, time_left: timedelta | None) -> None:
+    def awaits_build(self, run: RunState, cause: FailureText, time_left: timedelta | None) -> None:
         limit = "" if time_left is None else f", for {time_left.total_seconds():.0f} s at most"
         text = f"the job {AWAITS_BUILD}{limit}: {_named(cause)}"
         self._event(names.AWAITING_BUILD, "warning", text, run)
@@ -108,19 +108,19 @@ class JobReporter:
     def start_refused(self) -> None:
         self._count("conflict", step="start")
 
-    def conflict(self, run: JobRun) -> None:
+    def conflict(self, run: RunState) -> None:
         """The store has refused the end of a run."""
         self._count("conflict", step="settle")
         self._end_span(run, "lost")
         self._event(names.JOB_CONFLICT, "warning", "the worker has lost the job; its end is not recorded", run)
 
-    def lease_lost(self, run: JobRun) -> None:
+    def lease_lost(self, run: RunState) -> None:
         self._count("conflict", step="heartbeat")
         self._count("lease.lost", task=run.job.task)
         self._end_span(run, "lost")
         self._event(names.JOB_LEASE_LOST, "warning", "the lease of the job has expired; its handler was cancelled", run)
 
-    def abandoned(self, run: JobRun) -> None:
+    def abandoned(self, run: RunState) -> None:
         self._count("abandoned", task=run.job.task)
         text = "the handler ignores its cancellation, and still runs"
         if run.kept_lock is not None:
@@ -187,7 +187,7 @@ class JobReporter:
         self._count("breaker", task=breaker.task, event="closed")
         self._report(Diagnostic(names.JOB_BREAKER, "warning", f"the circuit breaker of {breaker.task} is closed again"))
 
-    def left_running(self, runs: Sequence[JobRun]) -> None:
+    def left_running(self, runs: Sequence[RunState]) -> None:
         for run in runs:
             self._end_span(run, "lost")
         jobs = _some([f"{run.job.job.id} ({run.job.task})" for run in runs])
@@ -208,17 +208,17 @@ class JobReporter:
         self._report.log(diagnostic, quietly=True)
         self._report.tell(diagnostic)
 
-    def _error(self, run: JobRun) -> BaseException | None:
+    def _error(self, run: RunState) -> BaseException | None:
         return None if run.error is None else run.task.report.shown(run.error)
 
-    def _end_span(self, run: JobRun, outcome: str, *, has_failed: bool = True) -> None:
+    def _end_span(self, run: RunState, outcome: str, *, has_failed: bool = True) -> None:
         if run.span is not None:
             if has_failed:
                 error = self._error(run)
                 fail_span(run.span, outcome if error is None else error)
             end_span(run.span, outcome)
 
-    def _event(self, name: str, level: Level, text: str, run: JobRun) -> None:
+    def _event(self, name: str, level: Level, text: str, run: RunState) -> None:
         job = run.job
         message = f"{text} [task={job.task} fence={job.job.fence}]"
         with within_scope(run.sentry_scope):

@@ -12,7 +12,7 @@ import msgspec
 from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.shared_calls import MAX_SHARED_CHARACTERS
-from acemq.jobs.tasks.store_loop import Outage
+from acemq.jobs.tasks.store_calls import Outage
 from acemq.jobs.values import Bury, JobOutcome, JobState, Snooze, Succeed
 from acemq.jobs.worker.handling.job_run import JobRun
 

@@ -158,10 +158,9 @@ class Heartbeats:
             await sleep(self._clock, max(min(waits), 0.001))
 
 
-# Sends a worker's overdue heartbeats from the thread of a `LeaseStandby`.
-
-
 class Standby:
+    """Sends a worker's overdue heartbeats from the thread of a `LeaseStandby`."""
+
     def __init__(self, worker: WorkerContext, runs: Runs) -> None:
         self._store = worker.store
         self._clock = worker.clock

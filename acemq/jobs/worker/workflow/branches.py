@@ -2,19 +2,17 @@
 
 import asyncio
 import sys
-from collections.abc import Callable, Container, Iterator, Sequence
-from contextvars import ContextVar
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from contextvars import Context, ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 from hashlib import blake2b
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal, Protocol
 
 from acemq.core.reasons import flatten_errors
+from acemq.jobs.formats.notes import Note
 from acemq.jobs.tasks.context import CURRENT_JOB, run_of
-lazy from acemq.jobs.worker.workflow.timers import TimerOrder
-
-if TYPE_CHECKING:
-    from acemq.jobs.worker.workflow.timers import BranchTimer
 
 type AnyTask = asyncio.Task[Any]
 
@@ -109,7 +107,7 @@ class Branches:
         self.root = Branch(task, 0, None)
         self.last_number = 0
         self.on_end: Callable[[], None] | None = None
-        self.timer_order: TimerOrder | None = None
+        self.timer_order: TimerWatcher | None = None
         self.named = {self.root.name: self.root}
         self._alive = {task: self.root}
         self._number_at_last_call = 0
@@ -176,6 +174,80 @@ class Branches:
 
 def _is_of_acemq(task: AnyTask) -> bool:
     return task.get_name().startswith("acemq ")
+
+
+class BranchTimer:
+    """A timer that a branch has set.
+
+    Each run knows it by its branch, the name of its callback, and its number among those with that name.
+    """
+
+    handle: asyncio.TimerHandle
+    """The handler cancels the timer by this, also after its time has passed."""
+
+    def __init__(self, branches: Branches, branch: Branch, call: partial[object], delay: float, context: Context):
+        self._branches = branches
+        self.branch = branch
+        self._call = call
+        self.delay = delay
+        self._context = context
+        self._has_fired = False
+        self.kind: str = getattr(call.func, "__qualname__", "")
+        self.number = branch.count(self.kind)
+
+    @property
+    def is_pending(self) -> bool:
+        return not (self._has_fired or self.handle.cancelled())
+
+    @property
+    def can_fire_early(self) -> bool:
+        """A callback of anyio looks at the clock, and would only set another timer."""
+        return self._call.func.__module__.startswith("asyncio.")
+
+    @property
+    def is_sleep(self) -> bool:
+        return self._call.func.__module__ == "asyncio.futures"
+
+    @property
+    def is_time_limit(self) -> bool:
+        return self.is_pending and not self.is_sleep
+
+    @property
+    def can_race(self) -> bool:
+        return not self.branch.task.done() and any(self._branches.others())
+
+    @property
+    def is_between_calls(self) -> bool:
+        return not self._branches.has_run_beside_call(self.branch)
+
+    def elapse(self) -> None:
+        if not self.is_pending:
+            return
+        if self._branches.timer_order is not None:
+            self._branches.timer_order.add_elapsed(self)
+        elif self.can_race:
+            self.fire_unrecorded()
+        else:
+            self.fire()
+
+    def fire(self) -> None:
+        if self.is_pending:
+            self._has_fired = True
+            self.handle.cancel()
+            self._context.copy().run(self._call)
+
+    def fire_unrecorded(self) -> None:
+        if self.is_pending and not self.is_sleep:
+            self.branch.has_unrecorded_timeout = True
+        self.fire()
+
+
+class TimerWatcher(Protocol):
+    """Decides when the timers of branches fire. `TimerOrder` does so, once a handler has steps."""
+
+    def note_new(self, timer: BranchTimer) -> None: ...
+    def add_elapsed(self, timer: BranchTimer) -> None: ...
+    def note_reached(self, branches: Iterable[Branch], note: Note | None) -> None: ...
 
 
 class Suspension:

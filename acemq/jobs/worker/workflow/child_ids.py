@@ -24,12 +24,17 @@ from acemq.jobs.tasks.children import enqueued_by
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 from acemq.jobs.tasks.task import Task
 from acemq.jobs.values import JobRecord, NewJob
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.workflow.journal import Journal
-lazy from acemq.jobs.worker.context import WorkerContext
 
 log = logging.getLogger("acemq")
 
 MAX_IDS_PER_ENTRY = 300
+SAME_TIME_SECONDS = 60
+"""Due times that are so close count as the same, since a step may compute them from the clock."""
+
+type _Fields = dict[str, list[str]]
+"""The values in the arguments of a call, by the path of their field."""
 
 
 class ChildIds:
@@ -39,7 +44,11 @@ class ChildIds:
         self, step: str, version: int, worker: WorkerContext, journal: Journal, refuse: Callable[[Exception], NoReturn]
     ) -> None:
         """`refuse` ends the run with an error that the handler cannot catch."""
-        self._step, self._version, self._worker, self._journal, self._refuse = step, version, worker, journal, refuse
+        self._step = step
+        self._version = version
+        self._worker = worker
+        self._journal = journal
+        self._refuse = refuse
         self._earlier: EarlierCalls | None = None
         self._latest: dict[tuple[str, str, str, int], EnqueuedCall] = {}
         self._matching = asyncio.Lock()
@@ -130,19 +139,6 @@ class ChildIds:
             self._refuse(FatalError(text))
 
 
-# Finds a call among those that earlier runs of its step have enqueued, also if a deploy has changed its task.
-#
-# A call is known by its task, arguments and options. By its position, a run that enqueues in another order would lose
-# jobs. So a call that differs is another job, unless it has a dedupe key, which stands for the differences.
-
-
-SAME_TIME_SECONDS = 60
-"""Due times that are so close count as the same, since a step may compute them from the clock."""
-
-type _Fields = dict[str, list[str]]
-"""The values in the arguments of a call, by the path of their field."""
-
-
 class EnqueuedCall(NamedTuple):
     """The record of a call. Its texts other than the id are digests."""
 
@@ -171,10 +167,18 @@ class EnqueuedCall(NamedTuple):
 
 
 class EarlierCalls:
-    """The recorded calls of one step. Their jobs are read only once a call fits no record."""
+    """Finds a call among those that earlier runs of its step have enqueued, also if a deploy has changed its task.
+
+    The jobs of the recorded calls are read only once a call fits no record.
+
+    A call is known by its task, arguments and options. By its position, a run that enqueues in another order would lose
+    jobs. So a call that differs is another job, unless it has a dedupe key, which stands for the differences.
+    """
 
     def __init__(self, calls: Iterable[EnqueuedCall], version: int, worker: WorkerContext, journal: Journal) -> None:
-        self._version, self._worker, self._journal = version, worker, journal
+        self._version = version
+        self._worker = worker
+        self._journal = journal
         self._tasks = worker.runtime.tasks
         self.left = {call.id: call for call in sorted(calls)}
         """The calls that this run has not repeated yet."""

@@ -1,7 +1,6 @@
-"""The wait for the ends of other jobs."""
+"""Collects the ends of the jobs that a workflow has started or waits for."""
 
 from collections.abc import Container, Iterator, Sequence
-from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
 from operator import methodcaller
@@ -13,38 +12,44 @@ from msgspec.structs import replace
 from acemq.errors import (
     FatalError,
     JobFailedError,
-    JobRefusedError,
-    NotWaitingError,
     StoreFullError,
     UnreadableResultError,
 )
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.notes import WaitEnd
-from acemq.jobs.limits import JOB_RETRY, TIMEOUT
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN, is_cancelled_with
-from acemq.jobs.tasks.child_counts import wake_job_id, wake_signal
-from acemq.jobs.tasks.children import CHILD_DEATH, CHILD_RESULT, unpack_handles, with_handles
+from acemq.jobs.tasks.child_counts import CHILD_DEATH, CHILD_RESULT, wake_job_id, wake_signal
+from acemq.jobs.tasks.children import unpack_handles, with_handles
 from acemq.jobs.tasks.context import WaitRequest
-from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
+from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import RecordReader, ResultCodec
-from acemq.jobs.tasks.task import Task, TaskOptions
 from acemq.jobs.tasks.telemetry import error_line
-from acemq.jobs.values import EncodedResult, JobRecord, JobState, JobView, Signal
+from acemq.jobs.values import EncodedResult, JobRecord, JobState, JobView
+from acemq.jobs.worker.built_in_tasks import send_wake
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
 from acemq.jobs.worker.workflow.step_codec import are_handles
-lazy from acemq.jobs.worker.context import WorkerContext
-lazy from acemq.jobs.worker.handling.job_run import JobRun
+
+LONGEST_INTERVAL = timedelta(hours=12)
+SHORTEST_INTERVAL = timedelta(seconds=5)
+NO_RESULT = EncodedResult("", "none")
+_ENDS = (JobState.SUCCEEDED, JobState.DEAD)
 
 
 class AwaitedJobs:
     """The jobs of one wait. A job of `WAKE_TASK` with `after=` signals when all have ended."""
 
-    def __init__(self, request: WaitRequest, run: JobRun, worker: WorkerContext, journal: Journal) -> None:
+    def __init__(self, request: WaitRequest, run: RunState, worker: WorkerContext, journal: Journal) -> None:
         wait = request.name
         handles: list[JobHandle] = with_handles(list(request.jobs or ()), worker.runtime)
-        self._wait, self._handles, self._run, self._worker, self._journal = wait, handles, run, worker, journal
+        self._wait = wait
+        self._handles = handles
+        self._run = run
+        self._worker = worker
+        self._journal = journal
         self._signal = wake_signal(wait, journal.entries)
         self._returns_exceptions = request.returns_exceptions
         self._wakes = 0
@@ -118,7 +123,7 @@ class AwaitedJobs:
         job_id = wake_job_id(parent.job.id, parent.created_at, self._signal, self._wakes)
         if parent.is_requeued and (earlier := await self._get(job_id)) and earlier.state is not JobState.PENDING:
             # It has run while this job was dead, and its id is used up. Its signal starts a run that asks for the next.
-            await self._journal.ask(lambda store: _send_wake(store, parent.job.id, self._signal, self._wakes))
+            await self._journal.ask(lambda store: send_wake(store, parent.job.id, self._signal, self._wakes))
             return self._signal
         task = self._worker.built_in_tasks[WAKE_TASK].options(queue=parent.queue, priority=parent.priority)
         job = task.call(parent.job.id, self._signal, self._wakes).job(job_id, {})
@@ -159,35 +164,16 @@ def _death_of(job: JobRecord) -> tuple[str, str, str]:
     return job.id, str(job.reason), error_line(job.error_type, job.last_error)
 
 
-async def _send_wake(store: JobStore, job_id: str, signal: str, number: int) -> None:
-    with suppress(NotWaitingError, JobRefusedError):  # The job has ended, or looks by itself after its interval.
-        await store.signal(Signal(job_id=job_id, name=signal, value=as_entry(number)))
-
-
-def make_wake_task(worker: WorkerContext) -> Task[..., Any]:
-    async def wake(job_id: str, signal: str, number: int) -> None:
-        await _send_wake(worker.store, job_id, signal, number)
-
-    options = TaskOptions(
-        queue="default", priority=0, retry=JOB_RETRY, max_age=None, timeout=TIMEOUT, retry_after_crash=True
-    )
-    return Task(WAKE_TASK, wake, options, Enqueuer(worker.runtime))
-
-
-# Copies the results of children into their parent's journal, before the retention deletes them.
-
-
-LONGEST_INTERVAL = timedelta(hours=12)
-SHORTEST_INTERVAL = timedelta(seconds=5)
-NO_RESULT = EncodedResult("", "none")
-_ENDS = (JobState.SUCCEEDED, JobState.DEAD)
-
-
 class ChildResults:
-    """One collection for some jobs. Its attributes say what the last call of `collect` has found."""
+    """Copies the results of children into their parent's journal, before the retention deletes them.
+
+    Its attributes say what the last call of `collect` has found.
+    """
 
     def __init__(self, handles: Sequence[JobHandle], worker: WorkerContext, journal: Journal) -> None:
-        self._handles, self._worker, self._journal = handles, worker, journal
+        self._handles = handles
+        self._worker = worker
+        self._journal = journal
         self.has_unfinished = False
         self.dead: list[JobRecord] = []
         self.deleted: list[str] = []
@@ -266,14 +252,16 @@ async def _read_if_ended(job_id: str, store: JobStore) -> JobRecord | JobState |
     return job if job is None or job.state in _ENDS else job.state
 
 
-# The children whose handles the steps of a run have returned. A wait for them may come long after their ends.
-
-
 class StartedJobs:
-    """Collects their results at each suspension. A dead or deleted child is an error only in a wait for it."""
+    """The children whose handles the steps of a run have returned. A wait for them may come long after their ends.
+
+    It collects their results at each suspension. A dead or deleted child is an error only in a wait for it.
+    """
 
     def __init__(self, created_at: datetime, worker: WorkerContext, journal: Journal) -> None:
-        self._created_at, self._worker, self._journal = created_at, worker, journal
+        self._created_at = created_at
+        self._worker = worker
+        self._journal = journal
         self._handles: list[JobHandle] = []
 
     def note_result(self, result: Any) -> None:

@@ -19,8 +19,8 @@ from acemq.jobs.formats.notes import Note, NoteKind, Stamp, notes_of
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import FINAL, NOTES, Entries, as_entry, is_progress
 from acemq.jobs.values import MAX_ENTRY_BYTES, AttemptRecord, EncodedResult
-lazy from acemq.jobs.worker.context import WorkerContext
-lazy from acemq.jobs.worker.handling.job_run import JobRun
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.run_state import RunState
 
 log = logging.getLogger("acemq")
 
@@ -45,7 +45,7 @@ class _Details(TypedDict, total=False):
 class Journal:
     """`write` stores an entry at once. `note` and `write_later` leave that to the next `flush`."""
 
-    def __init__(self, run: JobRun, worker: WorkerContext) -> None:
+    def __init__(self, run: RunState, worker: WorkerContext) -> None:
         self._run = run
         self._worker = worker
         self.job = run.job.job

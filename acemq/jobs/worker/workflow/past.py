@@ -26,11 +26,14 @@ from acemq.jobs.stores.signals import (
 from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import AttemptRecord
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.replay import HandlerReplay
-lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
+
+_AFTER_DEPLOY = "if a deploy has changed the steps on purpose, raise the version= of the task"
+_FOR_WORKFLOW = "and put the change under job.changed(…), or it applies to this job at once"
 
 
 class ChangedPastError(UnreadableResultError):
@@ -41,7 +44,9 @@ class Past:
     """A wait has the name of the entry for its beginning."""
 
     def __init__(self, entries: Entries, replay: HandlerReplay, version: int, reader: RecordReader) -> None:
-        self._entries, self._replay, self._reader = entries, replay, reader
+        self._entries = entries
+        self._replay = replay
+        self._reader = reader
         waits = sorted(replay.waits.items(), key=lambda each: (each[1].position or 0, each[1].since))
         names = dict.fromkeys(BEGAN + name_of_wait(key) for key, _ in waits)
         self._places = {name: place for place, name in enumerate(names)}
@@ -86,20 +91,17 @@ class Past:
         return any(self._reader.read(self._entries[each])[0] == step for each in permissions(self._entries))
 
 
-# Decides what becomes of a run whose code does not come to all records of its job.
-#
-# This build may be older than the records, or a deploy may have put a new step before them. Only a higher version tells
-# these cases apart for certain. So nothing else lets a run pass a wait for signals or jobs, whose answer may be a
-# refusal, or a call that has followed the outcome of a branch, since the replay may have decided a race differently.
-# Other records hold it up only while a younger worker that has run the job is alive, as during a roll-out.
+async def pass_unknown_records(run: RunState, worker: WorkerContext, journal: Journal, replay: HandlerReplay) -> None:
+    """Decide what becomes of a run whose code does not come to all records of its job.
 
+    Let the run go on, or raise the error by which the worker leaves the job for another build.
 
-_AFTER_DEPLOY = "if a deploy has changed the steps on purpose, raise the version= of the task"
-_FOR_WORKFLOW = "and put the change under job.changed(…), or it applies to this job at once"
-
-
-async def pass_unknown_records(run: JobRun, worker: WorkerContext, journal: Journal, replay: HandlerReplay) -> None:
-    """Let the run go on, or raise the error by which the worker leaves the job for another build."""
+    This build may be older than the records, or a deploy may have put a new step before them. Only a higher version
+    tells these cases apart for certain. So nothing else lets a run pass a wait for signals or jobs, whose answer may be
+    a refusal, or a call that has followed the outcome of a branch, since the replay may have decided a race
+    differently. Other records hold it up only while a younger worker that has run the job is alive, as during a
+    roll-out.
+    """
     if not (missing := replay.missing()):
         return
     version = run.task.defaults.version

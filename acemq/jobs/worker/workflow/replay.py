@@ -20,6 +20,8 @@ from acemq.jobs.worker.workflow.timers import TimerOrder
 
 type _Event = tuple[Literal["call", "outcome"], str, int]
 
+MAX_STEPS_PER_JOB = 1_000
+
 
 @dataclass(eq=False)
 class WorkflowCall:
@@ -160,14 +162,11 @@ class HandlerReplay:
             self._journal.note("excused", name)
 
 
-# The names of the steps and waits that a run has come to.
-
-
-MAX_STEPS_PER_JOB = 1_000
-
-
 class Names:
-    """A wait has the name of the entry for its beginning."""
+    """The names of the steps and waits that a run has come to.
+
+    A wait has the name of the entry for its beginning.
+    """
 
     def __init__(self, entries: Entries) -> None:
         self._entries = entries

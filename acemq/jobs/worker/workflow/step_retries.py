@@ -16,11 +16,11 @@ from acemq.jobs.formats.step_failures import as_retried
 from acemq.jobs.limits import cut
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.values import Retry
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.settling.failures import GivenUp, decide
 from acemq.jobs.worker.workflow.journal import Journal
+from acemq.jobs.worker.workflow.step_call import Step
 from acemq.jobs.worker.workflow.turns import BranchTurns
-lazy from acemq.jobs.worker.handling.job_run import JobRun
-lazy from acemq.jobs.worker.workflow.steps import Step
 
 MAX_EQUAL_RETRY_NOTES = 20
 """Each run reads all notes, so endless retries get only so many once their pause has stopped growing."""
@@ -28,8 +28,10 @@ MAX_RETRY_TEXT_CHARACTERS = 200
 
 
 class StepRetries:
-    def __init__(self, run: JobRun, journal: Journal, turns: BranchTurns) -> None:
-        self._run, self._journal, self._turns = run, journal, turns
+    def __init__(self, run: RunState, journal: Journal, turns: BranchTurns) -> None:
+        self._run = run
+        self._journal = journal
+        self._turns = turns
 
     async def of(self, step: Step) -> list[StepRetry]:
         """Return the failed attempts of this call. A requeue counts them anew."""
@@ -59,7 +61,8 @@ class StepRetries:
         rules.defaults = replace(rules.defaults, retry=policy)
         rules.fatal = (FatalError, *policy.never_for)
         on_throttled = self._run.findings.note_throttled
-        retry = decide(self._journal.job, error, rules, len(earlier) + 1, None, on_throttled=on_throttled)
+        clock = self._run.worker_context.clock
+        retry = decide(self._journal.job, error, rules, len(earlier) + 1, None, clock, on_throttled=on_throttled)
         if isinstance(retry, Retry):
             now = await self._journal.now()
             overdue = await self._time_overdue(earlier[-1]) if earlier and policy.max_age else timedelta()

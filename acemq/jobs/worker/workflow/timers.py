@@ -1,14 +1,21 @@
-"""The timers that a handler sets outside of steps, as by `asyncio.sleep` or `asyncio.wait(timeout=…)`.
+"""Keeps the timers of a handler in their first order among the outcomes of its steps.
 
-asyncio does not say that a timeout has passed, so a worker wraps the event loop's `call_at` and `call_later` while it
-runs. That changes nothing until a handler has both branches and steps. See `timer_order`.
+These are the timers that it sets outside of steps, as by `asyncio.sleep` or `asyncio.wait(timeout=…)`. asyncio does not
+say that a timeout has passed, so a worker wraps the event loop's `call_at` and `call_later` while it runs. That changes
+nothing until a handler has both branches and steps.
+
+A recorded step returns at once, so it would win each race against a timeout. Therefore a timer that fires beside other
+branches gets a note, and a replay fires it at the place of that note. The ticks of a polling loop share one note.
+
+A replay cuts ticks short only in a branch whose steps wait for them. Other timers, and the last timeout of a branch,
+take their real time, because they may pace or limit calls outside of steps. A loop in the background keeps no order.
 """
 
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import ExitStack, asynccontextmanager
-from contextvars import Context, copy_context
+from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
 from math import inf
@@ -20,74 +27,16 @@ from acemq._util.aio.loop_methods import wrap_method
 from acemq.jobs.formats.notes import FiredTimers, Note
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.tasks.context import CURRENT_JOB
-from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Branches, current_branches
+from acemq.jobs.worker.workflow.branches import IS_IN_CALL, Branch, Branches, BranchTimer, current_branches
 from acemq.jobs.worker.workflow.journal import Journal
 
 log = logging.getLogger("acemq")
 
 MAX_TIMERS_PER_BRANCH = 100
 """A replay looks for a recorded timer among so many pending ones. It finds the others when they elapse."""
+_TOLERANCE_SECONDS = 0.05
 _MODULES = ("asyncio.", "anyio.")
 """The callbacks of other modules do the housekeeping of libraries, which may serve the whole program."""
-
-
-class BranchTimer:
-    """Each run knows a timer by its branch, the name of its callback, and its number among those with that name."""
-
-    handle: asyncio.TimerHandle
-    """The handler cancels the timer by this, also after its time has passed."""
-
-    def __init__(self, branches: Branches, branch: Branch, call: partial[object], delay: float, context: Context):
-        self._branches, self.branch, self._call, self.delay, self._context = branches, branch, call, delay, context
-        self._has_fired = False
-        self.kind: str = getattr(call.func, "__qualname__", "")
-        self.number = branch.count(self.kind)
-
-    @property
-    def is_pending(self) -> bool:
-        return not (self._has_fired or self.handle.cancelled())
-
-    @property
-    def can_fire_early(self) -> bool:
-        """A callback of anyio looks at the clock, and would only set another timer."""
-        return self._call.func.__module__.startswith("asyncio.")
-
-    @property
-    def is_sleep(self) -> bool:
-        return self._call.func.__module__ == "asyncio.futures"
-
-    @property
-    def is_time_limit(self) -> bool:
-        return self.is_pending and not self.is_sleep
-
-    @property
-    def can_race(self) -> bool:
-        return not self.branch.task.done() and any(self._branches.others())
-
-    @property
-    def is_between_calls(self) -> bool:
-        return not self._branches.has_run_beside_call(self.branch)
-
-    def elapse(self) -> None:
-        if not self.is_pending:
-            return
-        if self._branches.timer_order is not None:
-            self._branches.timer_order.add_elapsed(self)
-        elif self.can_race:
-            self.fire_unrecorded()
-        else:
-            self.fire()
-
-    def fire(self) -> None:
-        if self.is_pending:
-            self._has_fired = True
-            self.handle.cancel()
-            self._context.copy().run(self._call)
-
-    def fire_unrecorded(self) -> None:
-        if self.is_pending and not self.is_sleep:
-            self.branch.has_unrecorded_timeout = True
-        self.fire()
 
 
 def follow_timers(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
@@ -121,19 +70,6 @@ def _timer_hook(origin: Callable[[], float]) -> Callable[..., asyncio.TimerHandl
         return timer.handle
 
     return set_timer
-
-
-# Keeps the timers of a handler in their first order among the outcomes of its steps.
-#
-# A recorded step returns at once, so it would win each race against a timeout. Therefore a timer that fires beside
-# other branches gets a note, and a replay fires it at the place of that note. The ticks of a polling loop share one
-# note.
-#
-# A replay cuts ticks short only in a branch whose steps wait for them. Other timers, and the last timeout of a branch,
-# take their real time, because they may pace or limit calls outside of steps. A loop in the background keeps no order.
-
-
-_TOLERANCE_SECONDS = 0.05
 
 
 @dataclass(eq=False)
@@ -176,7 +112,10 @@ class TimerOrder:
         wake: Callable[[], None],
         extend_time_limit: Callable[[float], None],
     ) -> None:
-        self._loop, self._journal, self._is_replaying, self._wake = loop, journal, is_replaying, wake
+        self._loop = loop
+        self._journal = journal
+        self._is_replaying = is_replaying
+        self._wake = wake
         self._extend_time_limit = extend_time_limit
         self.recorded: dict[int, RecordedTimers] = {}
         """The notes to which the replay has yet to come, by their numbers."""

@@ -30,6 +30,7 @@ from acemq.jobs.formats.step_failures import END
 from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.settling.failures import GivenUp
 from acemq.jobs.worker.workflow.branches import (
     HANDLER_CALL,
@@ -47,7 +48,6 @@ from acemq.jobs.worker.workflow.past import ChangedPastError, Past, pass_unknown
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
 from acemq.jobs.worker.workflow.timers import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits, outer_timeout_error
-lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 
@@ -64,8 +64,11 @@ class _Caller(NamedTuple):
 
 
 class BranchTurns:
-    def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, waits: Waits) -> None:
-        self._run, self._worker, self._journal, self._waits = run, worker, journal, waits
+    def __init__(self, run: RunState, worker: WorkerContext, journal: Journal, waits: Waits) -> None:
+        self._run = run
+        self._worker = worker
+        self._journal = journal
+        self._waits = waits
         self.running: dict[asyncio.Future[None], AnyTask | None] = {}
         """Maps the end of each running step to the task that awaits it, or to `None` for a thread."""
         self.snooze: Snooze | None = None
