@@ -25,7 +25,6 @@ from acemq.errors import ConfigurationError, FatalError, JobFailedError, JobRefu
 from acemq.jobs.limits import BATCH_LIMIT, NOTE_LIMIT, check_text, cut
 from acemq.jobs.tasks.calls import TaskOptions
 from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FetchedJob, JobRecord, Progress
-lazy from acemq.jobs.tasks.enqueueing import JobHandle
 
 WAIT_NAME_LIMIT = 100
 """The rest of the name of a recorded step is for the kind and the number of an entry."""
@@ -52,6 +51,14 @@ class Middleware(Protocol):
     async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
 
 
+class _Handle[T](Protocol):
+    """A `JobHandle`."""
+
+    was_new: bool
+
+    async def result(self) -> T: ...
+
+
 class _DjangoResult[T](Protocol):
     """A `TaskResult` of `django.tasks`."""
 
@@ -59,7 +66,7 @@ class _DjangoResult[T](Protocol):
     def return_value(self) -> T: ...
 
 
-type _Handles[T] = Iterable[JobHandle[T] | _DjangoResult[T]]
+type _Handles[T] = Iterable[_Handle[T] | _DjangoResult[T]]
 
 
 class WaitRequest(NamedTuple):
@@ -101,12 +108,14 @@ class DeclaredTask(Protocol):
 class RunControl(Protocol):
     """The part of a run that a context uses."""
 
-    arguments: Mapping[str, object]
-    cancelled: CancelReason | None
-    results: Mapping[str, Any]
-
     @property
     def task(self) -> DeclaredTask: ...
+    @property
+    def arguments(self) -> Mapping[str, object]: ...
+    @property
+    def cancelled(self) -> CancelReason | None: ...
+    @property
+    def results(self) -> Mapping[str, Any]: ...
 
     @property
     def extra_seconds(self) -> float:

@@ -501,11 +501,3 @@ class JobRun(RunState):
     def note_shutdown(self) -> None:
         """The end of the program has ended the handler."""
         self.cancelled = self.cancelled or CancelReason.SHUTDOWN
-
-    def note_error(self, error: BaseException) -> None:
-        """Keep the error for the report of the outcome."""
-        self.error = error
-
-    def forget_error(self) -> None:
-        """Its traceback refers to the run, and would keep the arguments in memory."""
-        self.error = None

@@ -200,6 +200,14 @@ class RunState(ABC):
 
     # Its reports
 
+    def note_error(self, error: BaseException) -> None:
+        """Keep the error for the report of the outcome."""
+        self.error = error
+
+    def forget_error(self) -> None:
+        """Its traceback refers to the run, and would keep the arguments in memory."""
+        self.error = None
+
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:
             self.progress = progress
