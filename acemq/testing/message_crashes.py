@@ -27,8 +27,7 @@ from acemq.engine.publishing.interceptors import PublishInterceptor
 from acemq.jobs.tasks.context import CURRENT_JOB
 from acemq.testing.crashes import SEND_RULE, Crashes, DirectCalls, SimulatedCrash
 from acemq.testing.recording import Handling, Log, Sent
-from acemq.transports.memory.queues import QueuedMessage
-from acemq.transports.memory.subscription import DeliveryHandle
+from acemq.transports.memory.queues import DeliveryHandle, QueuedMessage
 
 type _Moment = Literal["send", "commit", "acknowledgement"]
 type _Given = Message[Any] | Batch[Any]

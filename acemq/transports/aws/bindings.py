@@ -22,6 +22,10 @@ READ_BACK_SECONDS = 1.0
 """The calls have no condition. A writer that read before this one wrote gets this long to overwrite it."""
 MAX_WRITE_ROUNDS = 20
 
+STATEMENT_ID = "acemq"
+_SNS = "sns.amazonaws.com"
+_ACCOUNT_KEYS = ("aws:sourceaccount", "aws:sourceowner")
+
 
 class SnsSubscription(NamedTuple):
     arn: str
@@ -39,7 +43,8 @@ class WantedSubscription(NamedTuple):
 
 class AwsBindings:
     def __init__(self, server: AwsReconnector, directory: AwsDirectory) -> None:
-        self._server, self._directory = server, directory
+        self._server = server
+        self._directory = directory
 
     async def read(self, topic: AwsTarget, queues: Sequence[AwsTarget]) -> dict[str, SnsSubscription]:
         """Return the subscriptions of these queues, by the queue's name."""
@@ -159,18 +164,13 @@ def policy_of(queue: AwsTarget) -> QueuePolicy:
     return QueuePolicy(queue.attributes.get("Policy", ""))
 
 
-# The statement in a queue's policy that lets topics send to it.
-#
-# Source: SNS Developer Guide, "Subscribing an Amazon SQS queue to an Amazon SNS topic". All topics stand in one
-# condition, as a policy holds only 10 (SQS Developer Guide, on the limits of policies).
-
-
-STATEMENT_ID = "acemq"
-_SNS = "sns.amazonaws.com"
-_ACCOUNT_KEYS = ("aws:sourceaccount", "aws:sourceowner")
-
-
 class QueuePolicy:
+    """The statement in a queue's policy that lets topics send to it.
+
+    Source: SNS Developer Guide, "Subscribing an Amazon SQS queue to an Amazon SNS topic". All topics stand in one
+    condition, as a policy holds only 10 (SQS Developer Guide, on the limits of policies).
+    """
+
     def __init__(self, text: str) -> None:
         self._document: dict[str, Any] = json.loads(text) if text else {"Version": "2012-10-17"}
         self._statements: list[dict[str, Any]] = _as_list(self._document.get("Statement"))

@@ -1,4 +1,4 @@
-"""The capabilities of SQS and SNS, in general and for one queue or topic."""
+"""What SQS and SNS can do, in general or for one queue or topic."""
 
 import json
 import re
@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from acemq.core.transport import Capabilities, LeaseTerms
 
-# Limits of SQS and SNS. Each names the part of botocore's service models that states it, and a test compares them.
+# Limits. Each names the part of botocore's service models that states it, and a test compares them.
 
 
 MAX_BATCH_ENTRIES = 10
@@ -48,7 +48,7 @@ ILLEGAL_CHARACTER = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\
 """SendMessageBatch allows all others."""
 
 
-# The capabilities of SQS and SNS, in general and for one queue or topic.
+# Capabilities
 
 
 FAILURE_HEADER_BYTES = 8 * 1024
@@ -98,7 +98,7 @@ def of_queue(attributes: Mapping[str, str], *, is_fifo: bool) -> Capabilities:
         OF_NEW_QUEUE,
         lease=replace(_LEASE, default=visibility * _SECOND) if visibility else _LEASE,
         retention=int(attributes.get("MessageRetentionPeriod", MAX_RETENTION_SECONDS)) * _SECOND,
-        # Near a limit, the core replaces messages by copies, which would break a group's order early. See `redrive`.
+        # Near a limit, the core replaces messages by copies, which would break a group's order early. See `settle.py`.
         delivery_limit=None if is_fifo else max_receives(attributes),
         max_message=max(size - FAILURE_HEADER_BYTES, size // 2),
         max_batch_bytes=size,

@@ -17,6 +17,10 @@ from .reconnector import CALL_SECONDS, AwsReconnector
 
 MAX_KNOWN_TARGETS = 10_000
 
+FIFO_SUFFIX = ".fifo"
+_ILLEGAL = re.compile(r"[^A-Za-z0-9_-]")
+_TOPIC_ARN = re.compile(r"arn:[a-z-]+:sns:[a-z0-9-]+:[0-9]{12}:[A-Za-z0-9_-]+(\.fifo)?")
+
 
 class AwsTarget(msgspec.Struct, frozen=True, eq=False):
     """A queue or topic, as it was when it was read."""
@@ -139,12 +143,7 @@ async def all_of[T](work: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     return results
 
 
-# Names at AWS for queues, exchanges and message groups. They are stored there, so the rules never change.
-
-
-FIFO_SUFFIX = ".fifo"
-_ILLEGAL = re.compile(r"[^A-Za-z0-9_-]")
-_TOPIC_ARN = re.compile(r"arn:[a-z-]+:sns:[a-z0-9-]+:[0-9]{12}:[A-Za-z0-9_-]+(\.fifo)?")
+# Names at AWS. They are stored there, so the rules never change.
 
 
 def name_at_aws(kind: Kind, name: str, *, prefix: str = "", is_fifo: bool = False) -> str:

@@ -34,6 +34,14 @@ type Attributes = Mapping[str, Mapping[str, Any]]
 type BodyEncoding = Literal["t", "b", "z"]
 """Text, base64, or empty."""
 
+_UNREADABLE = (msgspec.DecodeError, ValueError, RecursionError)
+
+_NAME = re.compile(r"(?!(?:aws|amazon)\.|(?:x-)?acemq[.-]|x-schedule-)[\w-]+(\.[\w-]+)*", re.ASCII | re.IGNORECASE)
+"""Names that AWS allows, without those of acemq."""
+_TEXT = re.compile(r"(?! *$)[ -\ud7ff\ue000-\ufffd]+")
+"""SNS refuses empty values and emoji, and its filters refuse control characters."""
+_MAX_NUMBER = 10**9
+
 
 class EnvelopeAttribute(msgspec.Struct, omit_defaults=True, gc=False):
     v: Literal[1]
@@ -65,7 +73,6 @@ class SnsNotification(msgspec.Struct, rename="pascal"):
 _encode = msgspec.json.Encoder().encode
 _decode_envelope = msgspec.json.Decoder(EnvelopeAttribute).decode
 _decode_notification = msgspec.json.Decoder(SnsNotification).decode
-_UNREADABLE = (msgspec.DecodeError, ValueError, RecursionError)
 _NO_ENVELOPE = EnvelopeAttribute(1, msgspec.Raw(b"{}"), "t")
 
 
@@ -206,20 +213,13 @@ def _read_attribute(attribute: Mapping[str, Any]) -> HeaderValue:
     return text
 
 
-# Repeats the headers of an application as message attributes, for filters of SNS and for consumers without acemq.
-#
-# Source of the rules: SNS Developer Guide, "Amazon SNS message attributes". They are stricter than those of SQS.
-
-
-_NAME = re.compile(r"(?!(?:aws|amazon)\.|(?:x-)?acemq[.-]|x-schedule-)[\w-]+(\.[\w-]+)*", re.ASCII | re.IGNORECASE)
-"""Names that AWS allows, without those of acemq."""
-_TEXT = re.compile(r"(?! *$)[ -\ud7ff\ue000-\ufffd]+")
-"""SNS refuses empty values and emoji, and its filters refuse control characters."""
-_MAX_NUMBER = 10**9
-
-
 def attributes_for(headers: Headers, first: Container[str]) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yield the headers that AWS accepts as attributes, in their order, but those named in `first` before all."""
+    """Yield the headers that AWS accepts as attributes, in their order, but those named in `first` before all.
+
+    The attributes serve filters of SNS, and consumers without acemq.
+
+    Source of the rules: SNS Developer Guide, "Amazon SNS message attributes". They are stricter than those of SQS.
+    """
     for name in sorted(filter(_NAME.fullmatch, headers), key=lambda name: name not in first):
         kind, text = _spell(headers[name])
         if _TEXT.fullmatch(text):

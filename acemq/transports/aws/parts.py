@@ -3,15 +3,19 @@
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from datetime import timedelta
 
+from acemq.core.transport import Delivery, Sink
 from acemq.transports.base.subscription import PulledDeliveries
 
 from .directory import AwsDirectory
 from .options import AwsOptions
+from .polls import OpenPolls
 from .publish import AwsPublisher
+from .receive import SqsPull, SqsReceiver
 from .reconnector import AwsReconnector
 from .routes import TopicRoutes
-from .settle import AwsSettler, OpenPolls, SqsLease
+from .settle import AwsSettler, SqsLease
 from .subscription import SqsSubscription
 from .topology import AwsTopology
 
@@ -43,6 +47,34 @@ class AwsParts:
 
     def open_at_once(self) -> None:
         self.server.open_at_once()
+
+    def subscribe(self, queue: str, sink: Sink, *, prefetch: int, lease: timedelta | None) -> SqsSubscription:
+        subscription = SqsSubscription(
+            queue,
+            sink,
+            prefetch=prefetch,
+            lease=lease,
+            server=self.server,
+            directory=self.directory,
+            settler=self.settler,
+            open_polls=self.polls,
+            on_close=self.subscriptions.discard,
+        )
+        self.subscriptions.add(subscription)
+        return subscription
+
+    async def pull(self, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> list[Delivery]:
+        receiver = SqsReceiver(self.server, self.directory, queue, self.pulled, lease)
+        pull = SqsPull(
+            receiver,
+            most,
+            wait,
+            server=self.server,
+            settler=self.settler,
+            pulled=self.pulled,
+            is_closing=lambda: self.is_closing,
+        )
+        return await pull.run()
 
     async def close(self, grace: float, /) -> None:
         server = self.server

@@ -36,7 +36,6 @@ from .options import AwsOptions
 from .parts import AwsParts
 from .publish import refused
 from .readers import live_readers, show_reader
-from .receive import SqsPull
 from .reconnector import server_name
 from .settle import warning_for
 from .subscription import SqsSubscription
@@ -149,7 +148,7 @@ class AwsTransport(LifeCycle[AwsParts]):
         if (limit := max_receives(target.attributes)) is not None and queue not in self._warned_queues:
             self._warned_queues.add(queue)
             log.warning("%s", warning_for(target, limit))
-        subscription = SqsSubscription(self._require_open(), queue, sink, prefetch=prefetch, lease=lease)
+        subscription = self._require_open().subscribe(queue, sink, prefetch=prefetch, lease=lease)
         if queue in parts.topology.declared and queue.endswith(".0"):
             parts.server.track(show_reader(parts.server, target.address, subscription.ended))
         return subscription
@@ -164,7 +163,7 @@ class AwsTransport(LifeCycle[AwsParts]):
     ) -> Sequence[Delivery]:
         parts = self._require_open()
         wait, lease = check_pull(most, wait, lease)
-        return await SqsPull(parts, queue, most, wait, lease).run()
+        return await parts.pull(queue, most, wait, lease)
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is None:

@@ -1,4 +1,4 @@
-"""Sends messages to queues, and publishes them to topics."""
+"""Publishes messages to queues or topics."""
 
 from collections import deque
 from collections.abc import Callable, Container, Hashable, Sequence
@@ -35,6 +35,9 @@ from .routes import TopicListing, TopicRoutes
 DEFAULT_GROUP = "acemq"
 """Group of the messages without an ordering key in a FIFO queue or topic."""
 
+_OF_THE_CALL = frozenset({h.FIRST_SEEN, h.ORIGIN, h.EXPIRES_AT, "traceparent", "tracestate"})
+"""Headers that differ when a program sends a message again."""
+
 
 def refused(error: AcemqError) -> PublishResult:
     return PublishResult(Published.REFUSED, error)
@@ -48,7 +51,10 @@ class AwsPublisher:
         routes: TopicRoutes,
         unsettled_ids: Callable[[], Container[str | None]],
     ) -> None:
-        self._server, self._directory, self._routes, self._unsettled_ids = server, directory, routes, unsettled_ids
+        self._server = server
+        self._directory = directory
+        self._routes = routes
+        self._unsettled_ids = unsettled_ids
         self.batchers = Batchers(server)
 
     async def publish(self, batch: Sequence[Outgoing], within: float) -> Sequence[PublishResult]:
@@ -229,18 +235,14 @@ def _write_for(target: AwsTarget, out: Outgoing, filtered: Container[str]) -> tu
     return body, attributes, size
 
 
-# The MessageDeduplicationId for a FIFO queue or topic.
-#
-# For five minutes, AWS confirms a message with a known id and drops it, even if the first one is deleted by then
-# (SendMessageBatch in botocore's model). So two messages share an id only if one is a repetition of the other.
-
-
-_OF_THE_CALL = frozenset({h.FIRST_SEEN, h.ORIGIN, h.EXPIRES_AT, "traceparent", "tracestate"})
-"""Headers that differ when a program sends a message again."""
-
-
 def deduplication_id(out: Outgoing, unsettled: Container[str | None]) -> str:
-    """`unsettled`: ids of received messages. If one is sent back and then acknowledged, no other message remains."""
+    """Return the MessageDeduplicationId for a FIFO queue or topic.
+
+    For five minutes, AWS confirms a message with a known id and drops it, even if the first one is deleted by then
+    (SendMessageBatch in botocore's model). So two messages share an id only if one is a repetition of the other.
+
+    `unsettled`: ids of received messages. If one is sent back and then acknowledged, no other message remains.
+    """
     if out.is_copy or not out.is_first or out.message_id in unsettled:
         return uuid4().hex
     headers = h.to_text({name: out.headers[name] for name in sorted(out.headers.keys() - _OF_THE_CALL)})

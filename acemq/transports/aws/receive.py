@@ -9,13 +9,13 @@ from typing import NamedTuple
 from acemq.core.envelope import new_id
 from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.errors import AcemqError, ClosedError
-from acemq.transports.base.subscription import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder, PulledDeliveries
 
 from .capabilities import DEDUPLICATION_SECONDS, DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES, max_receives
+from .directory import AwsDirectory
 from .envelope import SYSTEM_ATTRIBUTES, read_message
-from .reconnector import CALL_SECONDS
-from .settle import SqsLease, replacement_of
-lazy from .parts import AwsParts
+from .reconnector import CALL_SECONDS, AwsReconnector
+from .settle import AwsSettler, SqsLease, replacement_of
 
 SHORTEST_POLL_SECONDS = 1
 """A poll without a wait asks only some servers, and can miss messages (botocore's model of ReceiveMessage)."""
@@ -35,20 +35,25 @@ class SqsReceiver:
 
     def __init__(
         self,
-        parts: AwsParts,
+        server: AwsReconnector,
+        directory: AwsDirectory,
         queue: str,
         holder: LeaseHolder,
         lease: timedelta | None,
         give_up_successors: Callable[[SqsLease], Sequence[SqsLease]] = lambda _: (),
     ) -> None:
-        self._parts, self._queue, self._holder, self._lease = parts, queue, holder, lease
+        self._server = server
+        self._directory = directory
+        self._queue = queue
+        self._holder = holder
+        self._lease = lease
         self._give_up_successors = give_up_successors
         self._unanswered: list[_PollAttempt] = []
 
     async def receive(self, most: int, wait_seconds: int) -> dict[SqsLease, Delivery]:
         """Make one long poll. SQS has no call that ends one, so a cancelled poll may hide messages for a lease."""
-        server = self._parts.server
-        directory = self._parts.directory
+        server = self._server
+        directory = self._directory
         queue = await directory.find("queue", self._queue, server.time() + CALL_SECONDS)
         length = self._lease or (queue.can.lease and queue.can.lease.default)
         seconds = ceil(length.total_seconds()) if length else DEFAULT_VISIBILITY_SECONDS
@@ -92,7 +97,7 @@ class SqsReceiver:
 
     def _next_attempt(self, most: int, lease_seconds: int) -> _PollAttempt:
         """Return an unanswered attempt for whose messages there is room, or else a new one."""
-        now = self._parts.server.time()
+        now = self._server.time()
         while self._unanswered:
             attempt = self._unanswered.pop()
             if now < attempt.until and attempt.most <= most:
@@ -101,41 +106,56 @@ class SqsReceiver:
 
 
 class SqsPull:
-    """It polls in a task of its own, so that it can return the messages of a cancelled caller to their queue."""
+    """One call of `pull`.
 
-    def __init__(self, parts: AwsParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
-        self._parts = parts
-        self._server = parts.server
+    It polls in a task of its own, so that it can return the messages of a cancelled caller to their queue.
+    """
+
+    def __init__(
+        self,
+        receiver: SqsReceiver,
+        most: int,
+        wait: timedelta,
+        *,
+        server: AwsReconnector,
+        settler: AwsSettler,
+        pulled: PulledDeliveries[SqsLease],
+        is_closing: Callable[[], bool],
+    ) -> None:
+        self._server = server
+        self._settler = settler
+        self._pulled = pulled
+        self._is_closing = is_closing
         self._most = most
-        self._receiver = SqsReceiver(parts, queue, parts.pulled, lease)
-        self._until = parts.server.time() + wait.total_seconds()
-        self._now = parts.server.options.clock.monotonic
+        self._receiver = receiver
+        self._until = server.time() + wait.total_seconds()
+        self._now = server.options.clock.monotonic
         self._received: dict[SqsLease, Delivery] = {}
         self._is_cancelled = False
 
     async def run(self) -> list[Delivery]:
-        self._parts.pulled.prune(self._now())
+        self._pulled.prune(self._now())
         polling = self._server.track(self._poll())
         try:
             await self._server.result_of(polling)
-            if self._parts.is_closing:
+            if self._is_closing():
                 raise ClosedError("the transport is closed")
         except BaseException:
             self._is_cancelled = True
             if polling.done():
                 self._requeue()
             raise
-        self._parts.pulled.held.update(self._received)
+        self._pulled.held.update(self._received)
         return list(self._received.values())
 
     def _requeue(self) -> None:
         if self._server.is_connected:
-            self._parts.settler.requeue(self._received)
+            self._settler.requeue(self._received)
         self._received = {}
 
     @property
     def _is_wanted(self) -> bool:
-        return not self._is_cancelled and not self._parts.is_closing
+        return not self._is_cancelled and not self._is_closing()
 
     async def _poll(self) -> None:
         await self._wait_for_first()

@@ -27,6 +27,17 @@ A topic may need it for each message, and SNS throttles listings.
 """
 MAX_AGE_FOR_REFUSAL_SECONDS = 5.0
 
+type FilterPolicy = Mapping[str, list[Any]]
+"""The rules for each attribute, of which one must hold. `$or` has policies instead. The empty one matches all."""
+
+_COMPARISONS: dict[str, Callable[[float, float], bool]] = {
+    "=": operator.eq,
+    "<": operator.lt,
+    "<=": operator.le,
+    ">": operator.gt,
+    ">=": operator.ge,
+}
+
 
 class TopicListing(NamedTuple):
     at: float
@@ -49,7 +60,8 @@ class TopicListing(NamedTuple):
 
 class TopicRoutes:
     def __init__(self, server: AwsReconnector, directory: AwsDirectory) -> None:
-        self._server, self._directory = server, directory
+        self._server = server
+        self._directory = directory
         self._listings: dict[str, TopicListing] = {}
         self._version = 0
 
@@ -119,24 +131,11 @@ async def _read_policy(server: AwsReconnector, subscription: str) -> tuple[str, 
     return attributes.get("FilterPolicy") or "{}", attributes.get("FilterPolicyScope") == "MessageBody"
 
 
-# Evaluates a filter policy of SNS, also one of another program. A rule that is not understood counts as a match.
-#
-# Source: SNS Developer Guide, "Amazon SNS subscription filter policies" and "Key matching".
-
-
-type FilterPolicy = Mapping[str, list[Any]]
-"""The rules for each attribute, of which one must hold. `$or` has policies instead. The empty one matches all."""
-
-_COMPARISONS: dict[str, Callable[[float, float], bool]] = {
-    "=": operator.eq,
-    "<": operator.lt,
-    "<=": operator.le,
-    ">": operator.gt,
-    ">=": operator.ge,
-}
-
-
 def may_match(policy: FilterPolicy, attributes: Attributes) -> bool:
+    """Evaluate a filter policy of SNS, also one of another program. A rule that is not understood counts as a match.
+
+    Source: SNS Developer Guide, "Amazon SNS subscription filter policies" and "Key matching".
+    """
     return all(
         any(may_match(rule, attributes) if name == "$or" else _may_hold(rule, attributes.get(name)) for rule in rules)
         for name, rules in policy.items()

@@ -1,14 +1,19 @@
-"""Settles deliveries and renews their leases: deletes messages, and changes their visibility."""
+"""Settles deliveries and renews their leases: deletes messages, and changes their visibility.
+
+Messages that acemq returns stay out of the dead-letter queue of a redrive policy. SQS moves a message there instead of
+delivering it more than `maxReceiveCount` times, even if no handler has seen it. So a message that has had its last
+receive is not made visible again, but replaced by a copy.
+"""
 
 import asyncio
 import logging
-from collections.abc import Callable, Container, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import cache
 from itertools import batched
 from math import ceil
-from typing import Any, NamedTuple
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -34,6 +39,7 @@ from .batching import BatchCall, BatchEntry, Batchers
 from .capabilities import MAX_BATCH_ENTRIES, MAX_VISIBILITY_SECONDS
 from .directory import AwsTarget
 from .errors import CallRefused
+from .polls import OpenPolls
 from .publish import AwsPublisher
 from .reconnector import CALL_SECONDS, AwsReconnector
 
@@ -55,7 +61,7 @@ class SqsLease(DeliveryLease):
     give_up_successors: Callable[[SqsLease], Sequence[SqsLease]]
     """Takes the later deliveries of its group from their consumer, which would otherwise handle them first."""
     replacement: Outgoing | None = None
-    """Is sent instead of a requeue. See `redrive`."""
+    """Is sent instead of a requeue. See `replacement_of`."""
 
     def is_live(self, now: float) -> bool:
         return not self.is_released and now < self.until
@@ -66,7 +72,9 @@ class SqsLease(DeliveryLease):
 
 class AwsSettler:
     def __init__(self, server: AwsReconnector, polls: OpenPolls, publisher: AwsPublisher) -> None:
-        self._server, self._polls, self._publisher = server, polls, publisher
+        self._server = server
+        self._polls = polls
+        self._publisher = publisher
         self._now = server.options.clock.monotonic
         self.settlements = Batchers(server)
         self.renewals = Batchers(server)
@@ -238,10 +246,7 @@ def _can_requeue(item: Settlement) -> bool:
     return False
 
 
-# Keeps messages that acemq returns out of the dead-letter queue of a redrive policy.
-#
-# SQS moves a message there instead of delivering it more than `maxReceiveCount` times, even if no handler has seen it.
-# So a message that has had its last receive is not made visible again, but replaced by a copy.
+# Redrive policies
 
 
 def replacement_of(delivery: Delivery, limit: int | None, clock: Clock) -> Outgoing | None:
@@ -276,37 +281,3 @@ def warning_for(queue: AwsTarget, limit: int) -> str:
         f"the attempts of retry=, which end in {dead_letter_queue_of(queue.name)!r}. After a crash, it can also move "
         f"messages that no handler has seen, so acemq replaces those near the limit by copies.{order} Remove the policy"
     )
-
-
-# The open long polls of all subscriptions. SQS has no call that ends one, so they outlast a stop or a pause.
-
-
-class _OpenPoll(NamedTuple):
-    queue: str
-    ends_at: float
-    """When the poll ends if no message comes before, by the event loop's clock."""
-    is_wanted: Callable[[], bool]
-
-
-class OpenPolls:
-    def __init__(self, server: AwsReconnector) -> None:
-        self._server = server
-        self._open: dict[asyncio.Task[None], _OpenPoll] = {}
-
-    def start(self, queue: str, poll: Coroutine[Any, Any, None], is_wanted: Callable[[], bool]) -> asyncio.Task[None]:
-        """`is_wanted`: whether its subscription would deliver what the poll gets now."""
-        task = self._server.track(poll)
-        self._open[task] = _OpenPoll(queue, self._server.time() + self._server.options.wait_seconds, is_wanted)
-        task.add_done_callback(self._open.pop)
-        return task
-
-    def seconds_until_unwanted_end(self, queue: str) -> int:
-        """Return how long polls may still take messages of this queue only to requeue them."""
-        polls = (poll for task, poll in self._open.items() if poll.queue == queue and not task.done())
-        now = self._server.time()
-        return max((max(ceil(poll.ends_at - now), 1) for poll in polls if not poll.is_wanted()), default=0)
-
-    def cancel(self, queues: Container[str]) -> None:
-        for task, poll in self._open.items():
-            if poll.queue in queues:
-                task.cancel()

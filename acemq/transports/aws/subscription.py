@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections.abc import Callable
 from datetime import timedelta
 from itertools import dropwhile
 from math import inf
@@ -21,10 +22,11 @@ from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.subscription import LeasedSubscription
 
 from .capabilities import MAX_BATCH_ENTRIES
+from .directory import AwsDirectory
+from .polls import OpenPolls
 from .receive import SHORTEST_POLL_SECONDS, SqsReceiver
-from .reconnector import MAX_FAILURE_PAUSE_SECONDS
-from .settle import SqsLease
-lazy from .parts import AwsParts
+from .reconnector import MAX_FAILURE_PAUSE_SECONDS, AwsReconnector
+from .settle import AwsSettler, SqsLease
 
 MAX_POLLS = 4
 MAX_WAIT_FOR_ROOM_SECONDS = 1.0
@@ -34,11 +36,25 @@ log = logging.getLogger("acemq.aws")
 
 
 class SqsSubscription(LeasedSubscription[SqsLease]):
-    def __init__(self, parts: AwsParts, queue: str, sink: Sink, *, prefetch: int, lease: timedelta | None) -> None:
-        super().__init__(queue, sink, prefetch, parts.server.options.clock, log, exclusive=False)
-        self._parts = parts
-        self._server = parts.server
-        self._receiver = SqsReceiver(parts, queue, self, lease, self._give_up_successors)
+    def __init__(
+        self,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        lease: timedelta | None,
+        server: AwsReconnector,
+        directory: AwsDirectory,
+        settler: AwsSettler,
+        open_polls: OpenPolls,
+        on_close: Callable[[SqsSubscription], None],
+    ) -> None:
+        super().__init__(queue, sink, prefetch, server.options.clock, log, exclusive=False)
+        self._server = server
+        self._settler = settler
+        self._open_polls = open_polls
+        self._on_close = on_close
+        self._receiver = SqsReceiver(server, directory, queue, self, lease, self._give_up_successors)
         self._polls: dict[asyncio.Task[None], int] = {}
         """Open polls, with the number of messages that each has asked for."""
         self._wanted_polls = 1
@@ -48,7 +64,6 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         self._resume_at = 0.0
         self._closing: asyncio.Task[object] | None = None
         self.ended = asyncio.Event()
-        parts.subscriptions.add(self)
         self._task = supervise(self._keep_polling, f"acemq receives from {queue}")
 
     @property
@@ -67,8 +82,8 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         if self._closing is None:
             self._mark_closed()
             self.ended.set()
-            self._closing = self._parts.settler.requeue([lease for lease in self.held if not lease.is_released])
-            self._parts.subscriptions.discard(self)
+            self._closing = self._settler.requeue([lease for lease in self.held if not lease.is_released])
+            self._on_close(self)
         return self._closing
 
     def connection_changed(self) -> None:
@@ -100,7 +115,7 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
                 if now < self._small_poll_at:
                     return self._small_poll_at - now
             self._small_poll_at = inf
-            poll = self._parts.polls.start(self.queue, self._poll(room), self._wants_messages)
+            poll = self._open_polls.start(self.queue, self._poll(room), self._wants_messages)
             self._polls[poll] = room
             poll.add_done_callback(self._poll_ended)
         return None
@@ -134,7 +149,7 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         if self._wants_messages():
             self._deliver(received)
         else:
-            self._parts.settler.requeue(received)
+            self._settler.requeue(received)
 
     def _recover(self) -> None:
         if self._phase is SubscriptionPhase.RECOVERING:
@@ -164,7 +179,7 @@ class SqsSubscription(LeasedSubscription[SqsLease]):
         now = self._clock.monotonic()
         for lease in list(self.held):
             if lease.until <= now and not lease.is_released:
-                self._parts.settler.requeue_successors(lease)
+                self._settler.requeue_successors(lease)
         super()._end_leases()
 
     def _give_up_successors(self, first: SqsLease) -> list[SqsLease]:

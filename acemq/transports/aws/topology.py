@@ -1,4 +1,4 @@
-"""Compares a topology with the queues and topics at AWS, creates the missing ones, and deletes them."""
+"""Manages the queues and topics of a topology at AWS."""
 
 import asyncio
 import json
@@ -44,6 +44,10 @@ _CHANGE_IN_PLACE = "change it with `aws sqs set-queue-attributes`, which keeps t
 _CLOSED_TO_SNS = "SNS cannot deliver to a queue with the KMS key alias/aws/sqs; use SSE-SQS or a key of your own"
 _COUNTS = ("", "NotVisible", "Delayed")
 
+_OF_FIFO_QUEUE = {"FifoQueue": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}
+_KEY = "KmsMasterKeyId"
+_OF_ENCRYPTION = (_KEY, "KmsDataKeyReusePeriodSeconds")
+
 
 def counts_of(queue: AwsTarget) -> list[int]:
     """Return the numbers of ready, unacknowledged and delayed messages."""
@@ -52,7 +56,9 @@ def counts_of(queue: AwsTarget) -> list[int]:
 
 class AwsTopology:
     def __init__(self, server: AwsReconnector, directory: AwsDirectory, routes: TopicRoutes) -> None:
-        self._server, self._directory, self._routes = server, directory, routes
+        self._server = server
+        self._directory = directory
+        self._routes = routes
         self._bindings = AwsBindings(server, directory)
         self.private = PrivateQueues(server, self._bindings)
         self.declared: set[str] = set()
@@ -298,12 +304,7 @@ def _compare_bindings(
             yield binding_finding(binding, is_present=is_admitted)
 
 
-# Translates the options of a queue into attributes of SQS, and compares them with those of an existing queue.
-
-
-_OF_FIFO_QUEUE = {"FifoQueue": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}
-_KEY = "KmsMasterKeyId"
-_OF_ENCRYPTION = (_KEY, "KmsDataKeyReusePeriodSeconds")
+# The options of a queue as attributes of SQS
 
 
 def check_queues(topology: Topology) -> None:

@@ -1,4 +1,4 @@
-"""Reads a transport's options from keywords and from the query of its URL."""
+"""Checks what a program passes to a transport: options as keywords or in its URL, and the arguments of its calls."""
 
 from collections.abc import Callable, Mapping
 from datetime import timedelta
@@ -19,6 +19,14 @@ type OptionCheck = Callable[[str, object], object]
 
 SHORTEST_LEASE = timedelta(seconds=1)
 LONGEST_LEASE = timedelta(hours=12)
+
+_SUBSCRIBE_OPTIONS = {
+    "name": "",
+    "priority": "consumer priority",
+    "offset": "streams",
+    "arguments": "arguments of a consumer",
+}
+"""Options of `subscribe`, and the capability that each needs."""
 
 
 def merge_options[S: msgspec.Struct](
@@ -97,16 +105,7 @@ COMMON_CHECKS: dict[str, OptionCheck] = {
 }
 
 
-# Checks of arguments that several transports accept alike.
-
-
-_SUBSCRIBE_OPTIONS = {
-    "name": "",
-    "priority": "consumer priority",
-    "offset": "streams",
-    "arguments": "arguments of a consumer",
-}
-"""Options of `subscribe`, and the capability that each needs."""
+# Arguments that several transports accept alike
 
 
 def check_mode(mode: object) -> None:

@@ -18,7 +18,11 @@ class PolledSubscription(ABC):
     """Keeps the state of a subscription, and calls its sink."""
 
     def __init__(self, queue: str, sink: Sink, prefetch: int, clock: Clock, log: logging.Logger) -> None:
-        self.queue, self._sink, self._prefetch, self._clock, self._log = queue, sink, prefetch, clock, log
+        self.queue = queue
+        self._sink = sink
+        self._prefetch = prefetch
+        self._clock = clock
+        self._log = log
         self.wake_up = TimedEvent()
         """Set when the fetch loop has a reason to look again."""
         self._phase = SubscriptionPhase.ACTIVE
@@ -190,7 +194,7 @@ class LeasedSubscription[L: DeliveryLease](PolledSubscription):
         self._watch_lease(min((lease.until for lease in self.held if not lease.is_released), default=inf))
 
 
-# The lease of a delivery, and its holder: a subscription, or all pulls of a transport.
+# Leases and their holders: a subscription, or all pulls of a transport
 
 
 class DeliveryLease(msgspec.Struct, eq=False, kw_only=True):

@@ -1,4 +1,4 @@
-"""Topology kept as data: checks a declaration, compares it with the stored one, and encodes a queue's options."""
+"""Topology kept as data, for servers that have no exchanges of their own."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from datetime import timedelta
@@ -29,6 +29,16 @@ _PLAIN_OPTIONS = ("type", "durable", "exclusive", "auto_delete", "dead_letter", 
 _DURATION_OPTIONS = ("ttl", "lease")
 QUEUE_OPTIONS = (*_PLAIN_OPTIONS, *_DURATION_OPTIONS)
 _DEFAULT_QUEUE = Queue("")
+
+ROUTE_CACHE_SIZE = 4096
+"""Cached routing keys. Keys may hold ids, so the cache is emptied when it is full."""
+
+_MATCHING_PATTERNS: dict[ExchangeKind, Callable[[Iterable[str], str], Iterable[str]]] = {
+    "direct": lambda patterns, key: (key,),
+    "topic": lambda patterns, key: (pattern for pattern in patterns if matches(pattern, key)),
+    "fanout": lambda patterns, key: patterns,
+}
+"""The patterns of an exchange that match a routing key."""
 
 
 class QueueRecord(Protocol):
@@ -172,18 +182,7 @@ def decode_queue(name: str, spec: str) -> Queue:
     return Queue(name, **{option: value for option, value in options.items() if option in QUEUE_OPTIONS})
 
 
-# Finds the queues that a message goes to, for servers that have no exchanges.
-
-
-ROUTE_CACHE_SIZE = 4096
-"""Cached routing keys. Keys may hold ids, so the cache is emptied when it is full."""
-
-_MATCHING_PATTERNS: dict[ExchangeKind, Callable[[Iterable[str], str], Iterable[str]]] = {
-    "direct": lambda patterns, key: (key,),
-    "topic": lambda patterns, key: (pattern for pattern in patterns if matches(pattern, key)),
-    "fanout": lambda patterns, key: patterns,
-}
-"""The patterns of an exchange that match a routing key."""
+# Routing
 
 
 class TopologySnapshot[Q]:
@@ -193,7 +192,8 @@ class TopologySnapshot[Q]:
         self, queues: Mapping[str, Q], exchanges: Mapping[str, ExchangeKind], bindings: Iterable[tuple[str, str, str]]
     ) -> None:
         """A binding is an exchange, a pattern and a queue. Bindings of unknown queues are ignored."""
-        self.queues, self.exchanges = queues, exchanges
+        self.queues = queues
+        self.exchanges = exchanges
         self._bound: dict[str, dict[str, list[str]]] = {}
         """Names of queues by exchange and pattern."""
         self._ends: dict[str, list[tuple[str, str]]] = {}

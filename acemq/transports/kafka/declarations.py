@@ -40,7 +40,10 @@ type Owner = QueueEntry | ExchangeEntry
 
 class Declarations:
     def __init__(self, options: KafkaOptions, admin: Admin, registry: Registry, writer: RecordWriter) -> None:
-        self._options, self._admin, self._registry, self._writer = options, admin, registry, writer
+        self._options = options
+        self._admin = admin
+        self._registry = registry
+        self._writer = writer
         self.names: set[str] = set()
         """The queues and exchanges that this connection has declared."""
         self._checked: set[str] = set()
@@ -364,15 +367,16 @@ def _uses_of(entry: Owner) -> Iterator[tuple[str, str]]:
             yield entry.retry_topic, words
 
 
-# Chooses the offsets at which a new queue or binding begins.
-#
-# An entry can be new although its queue is not: the topology has expired, or was left behind in a move to another
-# cluster. The group's offsets then show where the queue stands, and they count.
-
-
 class Starts:
+    """Chooses the offsets at which a new queue or binding begins.
+
+    An entry can be new although its queue is not: the topology has expired, or was left behind in a move to another
+    cluster. The group's offsets then show where the queue stands, and they count.
+    """
+
     def __init__(self, admin: Admin, registry: Registry) -> None:
-        self._admin, self._registry = admin, registry
+        self._admin = admin
+        self._registry = registry
         self._resumed: set[tuple[str, str]] = set()
         """The queues and exchanges whose bindings this connection has found to be lost."""
 

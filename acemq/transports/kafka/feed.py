@@ -31,6 +31,13 @@ from .registry import SourceTopic
 CAREFUL_DELIVERIES = 200
 """Deliveries that are committed in advance after a crash. If its cause lies further on, the next crash gets nearer."""
 
+MAX_NOTE_BYTES = 4_000
+"""A little less than the default of the broker's `offset.metadata.max.bytes`."""
+_VERSION = "acemq1 "
+_ID_LENGTH = 8
+_MAX_OPEN = 1_000_000
+_MAX_NUMBER = 10**15
+
 
 class RecordReceipt(DeliveryLease):
     feed: Feed
@@ -41,7 +48,8 @@ class RecordReceipt(DeliveryLease):
     """The record may have been delivered before."""
 
     def deliver(self) -> Delivery:
-        message, origin = self.message, self.feed.origin
+        message = self.message
+        origin = self.feed.origin
         if isinstance(message, RecordGap):
             delivery = message.to_delivery(origin, self, self.count, redelivered=self.may_repeat)
         else:
@@ -73,7 +81,9 @@ class Feed(FetchCursor):
         reader: FeedReader,
     ) -> None:
         super().__init__(topic, number, progress.first)
-        self.source, self.number, self.assignment = source, number, assignment
+        self.source = source
+        self.number = number
+        self.assignment = assignment
         self.queue = entry.queue_of(number)
         self.origin = Origin(
             queue=self.queue,
@@ -234,29 +244,23 @@ class Feed(FetchCursor):
         return commit
 
 
-# The progress of a queue in one partition, and its form in a commit.
-#
-# A commit has the lowest unfinished offset, which other programs understand. Its metadata, the *note*, says what is
-# finished behind that, and how often each unfinished record was delivered:
-#
-#     offset 40, note "acemq1 KbLGxlSF [1,60,0,1,3,9,2,1,0,0,77]"
-#
-# The version is followed by the beginning of the topic's id. Here a process has the partition (1). All is finished
-# before offset 40 + 60, except for two runs. Each run is a gap, a length and a count: offset 40 has had three
-# deliveries, and the offsets 50 and 51 have had one. The last run is empty, and has a hash of the cluster's id in place
-# of its count.
-
-
-MAX_NOTE_BYTES = 4_000
-"""A little less than the default of the broker's `offset.metadata.max.bytes`."""
-_VERSION = "acemq1 "
-_ID_LENGTH = 8
-_MAX_OPEN = 1_000_000
-_MAX_NUMBER = 10**15
 _decode = msgspec.json.Decoder(list[int]).decode
 
 
 class FeedProgress(msgspec.Struct):
+    """The progress of a queue in one partition, and its form in a commit.
+
+    A commit has the lowest unfinished offset, which other programs understand. Its metadata, the *note*, says what is
+    finished behind that, and how often each unfinished record was delivered:
+
+        offset 40, note "acemq1 KbLGxlSF [1,60,0,1,3,9,2,1,0,0,77]"
+
+    The version is followed by the beginning of the topic's id. Here a process has the partition (1). All is finished
+    before offset 40 + 60, except for two runs. Each run is a gap, a length and a count: offset 40 has had three
+    deliveries, and the offsets 50 and 51 have had one. The last run is empty, and has a hash of the cluster's id in
+    place of its count.
+    """
+
     end: int
     """All records before this offset are finished, except for the open ones."""
     open: dict[int, int] = {}

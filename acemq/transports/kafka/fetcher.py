@@ -94,7 +94,10 @@ def _share_among(cursors: Iterable[FetchCursor]) -> int:
 
 
 class Fetcher(ClientThread[Consumer]):
-    """A partition whose buffer is full is taken from the client, and not paused: a pause outlasts an assignment."""
+    """Reads the partitions of its cursors with one client.
+
+    A partition whose buffer is full is taken from the client, and not paused: a pause outlasts an assignment.
+    """
 
     def __init__(self, clients: Clients, others: Callable[[], Iterable[FetchCursor]] | None = None) -> None:
         """`others` returns all cursors that share the memory, if there are more than those of this fetcher."""
@@ -266,14 +269,15 @@ class Fetchers:
         return [cursor for fetcher in self._running.copy() for cursor in fetcher.cursors.copy().values()]
 
 
-# The stand-in for deleted records of an ordered queue. See `acemq.core.gaps`.
-
-
 class RecordGap:
-    """It waits in a feed at the first missing offset, and so has the methods of a record that a feed uses."""
+    """The stand-in for deleted records of an ordered queue. See `acemq.core.gaps`.
+
+    It waits in a feed at the first missing offset, and so has the methods of a record that a feed uses.
+    """
 
     def __init__(self, offset: int, text: str) -> None:
-        self._offset, self._text = offset, text
+        self._offset = offset
+        self._text = text
 
     def __len__(self) -> int:
         return 0

@@ -16,7 +16,8 @@ from .entries import QueueEntry
 from .feed import Feed
 from .fetcher import offset_of
 from .records import routing_key_of
-from .registry import Registry, Tables
+from .registry import Registry
+from .tables import Tables
 
 
 class Intake:

@@ -21,8 +21,9 @@ from .positions import Positions
 from .producer import RecordWriter
 from .publisher import KafkaPublisher
 from .readers import Readers
-from .registry import Registry, Tables
+from .registry import Registry
 from .stuck_delays import StuckDelays
+from .tables import Tables
 
 _LOSS_SHOWN_SECONDS = 3_600.0
 _LEAST_CLOSING_SECONDS = 0.5

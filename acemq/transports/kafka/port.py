@@ -50,13 +50,16 @@ from .risks import find_risks
 from .subscription import KafkaSubscription
 from .unbinding import unbind
 
+_COMMIT_WAIT_SECONDS = 2.0
+
 
 class KafkaTransport(LifeCycle[KafkaParts]):
     """A `Transport` on Kafka."""
 
     def __init__(self, address: KafkaAddress, options: KafkaOptions) -> None:
         super().__init__(str(address), options.clock, options.on_change, log)
-        self.address, self.options = address, options
+        self.address = address
+        self.options = options
         self._can = capabilities_for(options)
         self._can_in_order = replace(self._can, ordering="fifo")
 
@@ -153,7 +156,8 @@ class KafkaTransport(LifeCycle[KafkaParts]):
     async def depth(self, queue: str) -> Depth:
         parts = self._require_open()
         place = await parts.registry.require(queue)
-        feeds, member = parts.readers.feeds_of(place.entry), parts.readers.member_of(place.entry)
+        feeds = parts.readers.feeds_of(place.entry)
+        member = parts.readers.member_of(place.entry)
         ready, held = await parts.positions.backlog(place, feeds, member)
         is_exact = place.entry.kind == "letters"
         members = await parts.admin.count_members(place.entry.group) if place.entry.kind == "work" else None
@@ -277,13 +281,8 @@ def _refuse_lease(lease: timedelta | None) -> None:
         raise CapabilityError("kafka", "leases", f"lease={lease}", "A process keeps its messages while it lives")
 
 
-# Settles deliveries. Most settlements only change their feed, and reach the broker with the next commit.
-
-
-_COMMIT_WAIT_SECONDS = 2.0
-
-
 async def settle(batch: Sequence[Settlement], writer: RecordWriter) -> list[Settled]:
+    """Settle deliveries. Most settlements only change their feed, and reach the broker with the next commit."""
     results = [Settled.DONE] * len(batch)
     letters: dict[RecordReceipt, int] = {}
     urgent: set[FeedReader] = set()

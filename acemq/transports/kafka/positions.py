@@ -14,7 +14,8 @@ from .feed import Feed, FeedProgress, is_for_deleted_topic, is_for_other_topic
 from .member import GroupMember
 from .producer import RecordWriter
 from .records import NewRecord
-from .registry import QueuePlace, Registry, SourceTopic, Tables
+from .registry import QueuePlace, Registry, SourceTopic
+from .tables import Tables
 
 
 class QueueInput(NamedTuple):

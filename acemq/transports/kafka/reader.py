@@ -44,6 +44,9 @@ _LAST_COMMIT_SECONDS = 5.0
 _STUCK_SECONDS = 6.0
 """Time in which a member that is stuck may still recover by itself."""
 
+_PAUSE_SECONDS = 5.0
+_NAMED_PARTITIONS = 3
+
 
 class QueueReader:
     def __init__(self, parts: KafkaParts, entry: QueueEntry) -> None:
@@ -432,20 +435,18 @@ def _warn_of_added_partition(entry: QueueEntry, feed: Feed) -> None:
     log.warning("topic %r has got partition %d, which %r serves. %s", feed.topic.name, feed.number, feed.queue, effect)
 
 
-# Names the partitions whose leader does not answer while other nodes do. The client only goes on trying.
-
-
-_PAUSE_SECONDS = 5.0
-_NAMED_PARTITIONS = 3
-
-
 class LeaderWatch:
-    """It asks the cluster only after the client has reported an error, and until each leader answers again."""
+    """Names the partitions whose leader does not answer while other nodes do. The client only goes on trying.
+
+    It asks the cluster only after the client has reported an error, and until each leader answers again.
+    """
 
     def __init__(self, queue: str, admin: Admin, partitions: Callable[[], Collection[Partition]]) -> None:
         self.problem: str | None = None
         self.suspected = TimedEvent()
-        self._queue, self._admin, self._partitions = queue, admin, partitions
+        self._queue = queue
+        self._admin = admin
+        self._partitions = partitions
 
     async def run(self) -> None:
         earlier: dict[str | None, list[Partition]] = {}

@@ -62,7 +62,16 @@ class Readers:
             advice = f"Declare {queue!r} with partitions=1, or use an ordered queue"
             raise CapabilityError("kafka", "exclusive consumers of several partitions", "exclusive=True", advice)
         reader = await self._reader_of(self._parts.declarations.as_declared(entry))
-        return KafkaSubscription(self._parts, reader, queue, sink, prefetch=prefetch, exclusive=exclusive)
+        return KafkaSubscription(
+            reader,
+            queue,
+            sink,
+            prefetch=prefetch,
+            exclusive=exclusive,
+            clock=self._parts.clients.options.clock,
+            cluster=self._parts.cluster,
+            close_if_unused=self.close_if_unused,
+        )
 
     async def _reader_of(self, entry: QueueEntry) -> QueueReader:
         if entry.kind == "waiting":

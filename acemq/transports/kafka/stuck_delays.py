@@ -16,7 +16,8 @@ from acemq.core.topology import SCHEDULE_QUEUE
 from .admin import Admin, Topic
 from .clients import log
 from .records import headers_of
-from .registry import Registry, Table, Tables
+from .registry import Registry
+from .tables import Table, Tables
 
 _SHOWN_SECONDS = 30.0
 """A scheduler tries a message again at least every 10 s. After this time without a try, the message has arrived."""

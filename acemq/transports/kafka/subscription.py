@@ -1,25 +1,37 @@
 """Delivers the records of a reader to one sink, up to its prefetch."""
 
-from collections.abc import Collection, Container
+from collections.abc import Awaitable, Callable, Collection, Container
 
 from acemq._util.aio import end_task, supervise
 from acemq._util.inspection import implements
+from acemq.core.clock import Clock
 from acemq.core.transport import Delivery, KnowsWork, LostBy, Sink, SubscriptionPhase
 from acemq.transports.base.subscription import PolledSubscription
 
 from .clients import log
+from .cluster import Cluster
 from .feed import Feed, RecordReceipt
 from .reader import QueueReader
-lazy from .parts import KafkaParts
 
 
 class KafkaSubscription(PolledSubscription):
     def __init__(
-        self, parts: KafkaParts, reader: QueueReader, queue: str, sink: Sink, *, prefetch: int, exclusive: bool
+        self,
+        reader: QueueReader,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        exclusive: bool,
+        clock: Clock,
+        cluster: Cluster,
+        close_if_unused: Callable[[QueueReader], Awaitable[None]],
     ) -> None:
-        super().__init__(queue, sink, prefetch, parts.clients.options.clock, log)
+        super().__init__(queue, sink, prefetch, clock, log)
         self.held: dict[RecordReceipt, Delivery] = {}
-        self._parts, self._reader = parts, reader
+        self._reader = reader
+        self._cluster = cluster
+        self._close_if_unused = close_if_unused
         self._is_exclusive = exclusive
         reader.subscriptions[queue].append(self)
         if self._is_on_standby:
@@ -34,7 +46,7 @@ class KafkaSubscription(PolledSubscription):
         if not self._is_closed:
             self._reader.put_back(self.held, is_counted=False)
             self.detach()
-            await self._parts.readers.close_if_unused(self._reader)
+            await self._close_if_unused(self._reader)
         await end_task(self._task)
 
     def detach(self) -> None:
@@ -57,7 +69,7 @@ class KafkaSubscription(PolledSubscription):
     # Calls of the reader
 
     def update(self) -> None:
-        self._last_contact = self._parts.cluster.last_contact
+        self._last_contact = self._cluster.last_contact
         if (problem := self._reader.problem_of(self.queue)) is not None:
             self._enter_phase(SubscriptionPhase.RECOVERING, problem)
         elif self._is_on_standby:

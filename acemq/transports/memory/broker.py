@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import cast
@@ -14,28 +14,44 @@ from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.headers import HeaderValue
 from acemq.core.topology import Queue
 from acemq.core.transport import (
+    ROUTED,
     AccessDenied,
     Capabilities,
     Delivery,
     ExchangeMissing,
     Kind,
     LostBy,
+    MessageTooLarge,
+    Nacked,
     Outgoing,
+    Published,
     PublishResult,
+    QueueFull,
     QueueMissing,
     Renewal,
     Settled,
     Settlement,
     TransportError,
+    Unroutable,
     Verb,
 )
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transports.memory.faults import PlannedFaults
+from acemq.transports.memory.headers import check_headers
 from acemq.transports.memory.profiles import MAX_MESSAGE_BYTES, Profile
-from acemq.transports.memory.publishing import publish_one
-from acemq.transports.memory.queues import DELAYED, HELD, GroupedQueue, MemoryQueue, QueuedMessage, check_headers
+from acemq.transports.memory.queues import (
+    DELAYED,
+    HELD,
+    ClientLink,
+    DeliveryHandle,
+    DeliveryHolder,
+    GroupedQueue,
+    MemoryQueue,
+    QueuedMessage,
+    Subscription,
+    log,
+)
 from acemq.transports.memory.routing import MemoryExchange
-from acemq.transports.memory.subscription import ClientLink, DeliveryHandle, DeliveryHolder, Subscription, log
 from acemq.transports.memory.timers import CLOCK_RESOLUTION_SECONDS, TimerKind, TimerQueue
 
 
@@ -98,7 +114,7 @@ class Broker:
         now = self.clock.now()
         if self._timers.is_overdue:
             self._on_timer()
-        return [publish_one(self, message, now) for message in batch]
+        return [_publish_one(self, message, now) for message in batch]
 
     def route(self, exchange: str, key: str) -> Sequence[MemoryQueue]:
         """Return the queues that get a message. Called under the lock."""
@@ -601,3 +617,85 @@ class Broker:
         """Delete an unacknowledged message. Called under the lock."""
         self._release(message, by)
         message.discard()
+
+
+class BrokerLink(ClientLink):
+    """A connection as its client has it, with the broker that it leads to."""
+
+    def __init__(
+        self,
+        broker: Broker,
+        name: str,
+        *,
+        lost: Callable[[ClientLink, str], None],
+        changed: Callable[[], None],
+        restore: Callable[[], None],
+    ) -> None:
+        super().__init__(broker.lock, name, lost=lost, changed=changed, restore=restore)
+        self.broker = broker
+
+
+# Checking a published message, and choosing the queues that store it
+
+
+def _publish_one(broker: Broker, out: Outgoing, now: datetime) -> PublishResult:
+    try:
+        headers, size, flat = check_headers(out.headers)
+        size += len(out.body)
+        limit = broker.max_message
+        if out.exchange:
+            limit = min(limit, broker.profile.of_exchanges.get("max_message", limit))
+        if size > limit and not out.is_copy:
+            raise MessageTooLarge(f"the message has {size} bytes; at most {limit}", size=size, limit=limit)
+        with broker.lock:
+            queues = broker.route(out.exchange, out.routing_key)
+            if not queues:
+                return _unroutable(broker, out)
+            if out.delay is not None or out.expires_in is not None or out.priority is not None or out.ordering_key:
+                _check_options(broker, out, queues)
+            result = ROUTED
+            for queue in queues:
+                if queue.limit is not None and queue.is_full:
+                    result, queues = _without_full(broker, queues)
+                    break
+            for queue in queues:
+                broker.put(queue, out, headers, flat, now)
+    except (TransportError, CapabilityError) as error:
+        return PublishResult(Published.REFUSED, error)
+    return result
+
+
+def _unroutable(broker: Broker, out: Outgoing) -> PublishResult:
+    if not out.mandatory or broker.capabilities.unroutable == "unknown":
+        return ROUTED
+    where = f"exchange {out.exchange!r} has no queue for key {out.routing_key!r}"
+    text = where if out.exchange else broker.missing_text(out.routing_key)
+    return PublishResult(Published.UNROUTABLE, Unroutable(f"{text}; nothing is stored", code=312))
+
+
+def _check_options(broker: Broker, out: Outgoing, queues: Sequence[MemoryQueue]) -> None:
+    has = broker.of_exchanges if out.exchange else queues[0].capabilities
+    if out.delay is not None and out.delay > (has.publish_delay or timedelta()):
+        raise broker.cannot("publish_delay", f"delay={out.delay}")
+    if out.expires_in is not None and not has.expiry:
+        raise broker.cannot("expiry", f"expires_in={out.expires_in}")
+    if out.is_copy:
+        return
+    if out.ordering_key and broker.profile.has_groups:
+        target = broker.exchanges[out.exchange] if out.exchange else queues[0]
+        if not target.declaration.ordered:
+            raise broker.cannot(f"order in {target.declaration.name!r} without ordered=True", "ordering_key=")
+    for queue in queues:
+        if out.priority is not None and not 0 <= out.priority < queue.levels:
+            raise broker.cannot(
+                f"level {out.priority} on queue {queue.name!r} ({queue.levels} levels)", f"priority={out.priority}"
+            )
+
+
+def _without_full(broker: Broker, queues: Sequence[MemoryQueue]) -> tuple[PublishResult, Sequence[MemoryQueue]]:
+    """Return the result of a publish that meets a full queue, and the queues that store the message nevertheless."""
+    full = ", ".join(repr(queue.name) for queue in queues if queue.is_full)
+    if not broker.profile.nacks:
+        return PublishResult(Published.REFUSED, QueueFull(f"queue {full} has its max_length; nothing is stored")), ()
+    others = [queue for queue in queues if not queue.is_full]
+    return PublishResult(Published.FAILED, Nacked(f"queue {full} has its max_length")), others

@@ -34,11 +34,12 @@ from acemq.core.transport import (
 )
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.options import check_mode, check_subscription
-from acemq.transports.memory import connection as memory_topology
+from acemq.transports.memory import topology as memory_topology
+from acemq.transports.memory.broker import BrokerLink
 from acemq.transports.memory.connection import MemoryConnection
 from acemq.transports.memory.faults import Delay, Effect, Raises
-from acemq.transports.memory.queues import check_headers
-from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Subscription, log
+from acemq.transports.memory.headers import check_headers
+from acemq.transports.memory.queues import DeliveryHolder, Subscription, log
 
 CALL_TIMEOUT_SECONDS = 10.0
 """Time limit of operations that get none from their caller."""
@@ -87,7 +88,7 @@ class MemoryTransport:
 
     # Planned faults
 
-    async def _call[T](self, verb: str, subject: object, act: Callable[[ClientLink], T]) -> T:
+    async def _call[T](self, verb: str, subject: object, act: Callable[[BrokerLink], T]) -> T:
         """Run an operation: wait for the connection, apply planned faults, then act."""
         connection = self._connection
         connection.check_open()
@@ -98,7 +99,7 @@ class MemoryTransport:
             raise TimedOut(f"no answer to {verb}")
         return result
 
-    async def _apply_fault(self, verb: str, subject: object, link: ClientLink, until: float) -> Effect | None:
+    async def _apply_fault(self, verb: str, subject: object, link: BrokerLink, until: float) -> Effect | None:
         connection = self._connection
         while verb in link.broker.stalled:
             if connection.is_past(until):
@@ -208,8 +209,10 @@ class MemoryTransport:
             raise CapabilityError(connection.title, "exclusive consumers", "exclusive=True")
         seconds = self._lease(lease)
 
-        def register(link: ClientLink) -> Subscription:
-            subscription = Subscription(link, queue, sink, prefetch=prefetch, exclusive=exclusive, lease=seconds)
+        def register(link: BrokerLink) -> Subscription:
+            subscription = Subscription(
+                link.broker, link, queue, sink, prefetch=prefetch, exclusive=exclusive, lease=seconds
+            )
             link.broker.subscribe(subscription)
             return subscription
 
@@ -278,7 +281,7 @@ class MemoryTransport:
             self._warn_of_stale(batch, results)
         return results
 
-    async def _settle_with_faults(self, batch: Sequence[Settlement], link: ClientLink) -> Sequence[Settled]:
+    async def _settle_with_faults(self, batch: Sequence[Settlement], link: BrokerLink) -> Sequence[Settled]:
         connection = self._connection
         until = connection.clock.monotonic() + CALL_TIMEOUT_SECONDS
         while "settle" in link.broker.stalled and link.alive:
@@ -337,7 +340,7 @@ class MemoryTransport:
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
         check_mode(mode)
 
-        def apply(link: ClientLink) -> list[Finding]:
+        def apply(link: BrokerLink) -> list[Finding]:
             findings = memory_topology.apply(link.broker, link, topology, mode)
             if mode is ApplyMode.CREATE:
                 self._connection.applied |= topology
@@ -352,7 +355,7 @@ class MemoryTransport:
         if has == "none":
             raise CapabilityError(connection.title, "depth", f"depth({queue!r})")
 
-        def count(link: ClientLink) -> Depth:
+        def count(link: BrokerLink) -> Depth:
             ready, held, delayed = link.broker.depth(queue)
             counts = (held, delayed) if has != "ready" else (None, None)
             return Depth(
@@ -377,7 +380,7 @@ class MemoryTransport:
         return await self._call("is_claimed", queue, lambda link: bool(link.broker.queue(queue, link).subscriptions))
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
-        def delete(link: ClientLink) -> bool:
+        def delete(link: BrokerLink) -> bool:
             deleted = link.broker.delete(name, kind, only_if_empty, link)
             if deleted:
                 self._connection.applied = without(self._connection.applied, kind, name)
@@ -390,7 +393,7 @@ class MemoryTransport:
         return memory_topology.bindings_of(self._connection.broker, queue)
 
     async def unbind(self, request: Unbinding, /) -> bool:
-        def unbind(link: ClientLink) -> bool:
+        def unbind(link: BrokerLink) -> bool:
             self._connection.applied = without_binding(self._connection.applied, request.binding)
             return memory_topology.unbind(link.broker, request.binding)
 

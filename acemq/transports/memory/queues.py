@@ -1,20 +1,27 @@
-"""A queue of the memory broker: its messages, their order, and its consumers."""
+"""A queue of the memory broker: its messages, their order, and its consumers.
+
+All methods run under the broker's lock, but for `ClientLink._flush` and those that the engine calls.
+"""
 
 import asyncio
+import logging
+import threading
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from heapq import heappop, heappush
-from typing import Final, Literal
+from typing import Final, Literal, Protocol
 
 import msgspec
 
-from acemq.core.headers import Headers, HeaderValue, check
+from acemq.core.clock import Clock
+from acemq.core.headers import HeaderValue
 from acemq.core.topology import Queue
-from acemq.core.transport import BadHeader, Capabilities, Outgoing
-from acemq.errors import ConfigurationError
+from acemq.core.transport import Capabilities, Delivery, LostBy, Outgoing, Sink, SubscriptionPhase, SubscriptionState
+from acemq.transports.memory.headers import copy_headers
 from acemq.transports.memory.profiles import Profile
-lazy from acemq.transports.memory.subscription import ClientLink, DeliveryHolder, Subscription
+
+log: Final = logging.getLogger("acemq.transports.memory")
 
 type MessageState = Literal["ready", "held", "delayed", "gone"]
 READY: Final = "ready"
@@ -71,7 +78,8 @@ class MemoryQueue:
     """
 
     def __init__(self, declaration: Queue, profile: Profile, general: Capabilities, owner: ClientLink | None) -> None:
-        self.declaration, self.owner = declaration, owner
+        self.declaration = declaration
+        self.owner = owner
         """An exclusive queue is deleted with the connection that owns it."""
         self.name = declaration.name
         self.capabilities = profile.of_queue(general, declaration)
@@ -209,82 +217,10 @@ class MemoryQueue:
         return (message for message in messages if message.state is READY)
 
 
-# Headers
-
-
-def check_headers(headers: Headers) -> tuple[dict[str, HeaderValue], int, bool]:
-    """Check the headers and return a private copy, its size in bytes, and whether it is flat. Raises `BadHeader`."""
-    copy = dict(headers)
-    size = 0
-    flat = True
-    for name, value in copy.items():
-        try:
-            # Most are ASCII text and small integers with known names: those need no further check.
-            size += _checked_names.get(name) or _size_of_name(name)
-            if type(value) is str and value.isascii():
-                size += len(value)
-            elif type(value) is int and -(2**63) <= value < 2**63:
-                size += 8
-            else:
-                check(name, value)
-                size += _size(value)
-                if isinstance(value, Mapping | list | tuple):
-                    flat = False
-        except ConfigurationError as error:
-            raise BadHeader(str(error), name=str(name)) from error
-    return copy if flat else copy_headers(copy), size, flat
-
-
-def copy_headers(headers: Headers) -> dict[str, HeaderValue]:
-    return {name: _copy(value) for name, value in headers.items()}
-
-
-_checked_names: dict[str, int] = {}
-"""Length in bytes of names that were checked. Limited, because a sender may invent names."""
-
-
-def _size_of_name(name: str) -> int:
-    check(name, None)
-    size = len(name.encode())
-    if len(_checked_names) < 4096:
-        _checked_names[name] = size
-    return size
-
-
-def _size(value: HeaderValue) -> int:
-    match value:
-        case None | bool():
-            return 1
-        case str():
-            return len(value.encode())
-        case bytes():
-            return len(value)
-        case Mapping():
-            return sum(len(name.encode()) + _size(item) for name, item in value.items())
-        case int() | float() | datetime():
-            return 8
-        case _:
-            return sum(map(_size, value))
-
-
-def _copy(value: HeaderValue) -> HeaderValue:
-    match value:
-        case str() | bytes():
-            return value
-        case Mapping():
-            return {name: _copy(item) for name, item in value.items()}
-        case list() | tuple():
-            return [_copy(item) for item in value]
-        case _:
-            return value
-
-
-# A queue that keeps the order of each ordering key among competing consumers, as a FIFO queue of SQS does.
-
-
 class GroupedQueue(MemoryQueue):
-    """Withholds the messages of a key while one of them is unacknowledged or delayed. Those without one are a group.
+    """A queue that keeps the order of each ordering key among competing consumers, as a FIFO queue of SQS does.
 
+    It withholds the messages of a key while one of them is unacknowledged or delayed. Those without one are a group.
     One fetch can get several messages of a group.
     """
 
@@ -329,7 +265,8 @@ class GroupedQueue(MemoryQueue):
 
     def take_overtakers(self) -> list[QueuedMessage]:
         """Return the unacknowledged messages that would pass one that was requeued since the last call."""
-        requeued, self._requeued = self._requeued, []
+        requeued = self._requeued
+        self._requeued = []
         return [
             each
             for each in self.held.values()
@@ -339,3 +276,272 @@ class GroupedQueue(MemoryQueue):
     def ready_messages(self) -> Iterator[QueuedMessage]:
         entries = sorted(entry for group in self._groups.values() for entry in group)
         return (message for _, message in entries if message.state is READY)
+
+
+# The consumers of a queue
+
+
+class DeliveryHandle(msgspec.Struct, frozen=True, eq=False):
+    message: QueuedMessage
+    token: int
+
+    def is_valid_for(self, link: ClientLink | None) -> bool:
+        """Whether the message is still unacknowledged from this delivery, on this connection."""
+        holder = self.message.holder
+        return self.message.token == self.token and holder is not None and holder.link is link
+
+
+class ClientLink:
+    """A client's connection to the broker. It can call functions on the client's event loop."""
+
+    def __init__(
+        self,
+        lock: threading.Lock,
+        name: str,
+        *,
+        lost: Callable[[ClientLink, str], None],
+        changed: Callable[[], None],
+        restore: Callable[[], None],
+    ) -> None:
+        self._lock = lock
+        self.name = name
+        self.lost = lost
+        self.changed = changed
+        self.restore = restore
+        self.loop = asyncio.get_running_loop()
+        self.thread = threading.get_ident()
+        self.alive = True
+        self.pulled: dict[int, Delivery] = {}
+        self.owned: list[MemoryQueue] = []
+        """Exclusive queues of this connection."""
+        self.subscriptions: list[Subscription] = []
+        self._awaits_calls: list[Subscription] = []
+
+    def call(self, what: Callable[[], object]) -> None:
+        """Call a function on the client's event loop, soon."""
+        try:
+            if threading.get_ident() == self.thread:
+                self.loop.call_soon(what)
+            else:
+                self.loop.call_soon_threadsafe(what)
+        except RuntimeError:
+            log.warning("the event loop of %r was closed before its transport; no callback can reach it", self.name)
+
+    def request_calls(self, subscription: Subscription) -> None:
+        """Call the subscription's sink once in this turn of the loop, with everything that has gathered by then."""
+        if not self._awaits_calls:
+            self.call(self._flush)
+        self._awaits_calls.append(subscription)
+
+    def _flush(self) -> None:
+        with self._lock:
+            flagged, self._awaits_calls = self._awaits_calls, []
+            calls = [call for subscription in flagged for call in subscription.take_calls()]
+        for subscription, tell, what in calls:
+            if not subscription.closed:
+                try:
+                    tell(*what)
+                except Exception:
+                    log.exception(
+                        "the sink of queue %r has failed; its deliveries stay unacknowledged", subscription.queue
+                    )
+
+
+class DeliveryHolder:
+    """Holds the unacknowledged deliveries of a subscription, or of a connection's pulls, by token."""
+
+    def __init__(self, link: ClientLink, lease: float | None, held: dict[int, Delivery]) -> None:
+        self.link = link
+        self.lease = lease
+        self.held = held
+        self.undelivered: dict[int, Delivery] = {}
+        """Deliveries of the fetch that is under way, which the client has not seen."""
+
+    def add(self, token: int, delivery: Delivery) -> None:
+        self.held[token] = self.undelivered[token] = delivery
+
+    def remove(self, token: int, by: LostBy | None) -> bool:
+        """Remove a delivery that was lost because of `by`, or settled if that is `None`. Returns whether the client has
+        seen it."""
+        del self.held[token]
+        return True
+
+
+class SubscriptionHost(Protocol):
+    """The broker, as a subscription calls it."""
+
+    clock: Clock
+
+    def withhold(self, subscription: Subscription) -> None: ...
+
+    def give_back(self, subscription: Subscription) -> None: ...
+
+    def resume(self, subscription: Subscription) -> None: ...
+
+    def end(self, subscription: Subscription) -> None: ...
+
+
+class Subscription(DeliveryHolder):
+    """A subscription to a queue of the memory broker."""
+
+    def __init__(
+        self,
+        broker: SubscriptionHost,
+        link: ClientLink,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        exclusive: bool,
+        lease: float | None,
+    ) -> None:
+        super().__init__(link, lease, {})
+        self.exclusive = exclusive
+        self.prefetch = prefetch
+        self.memory_queue: MemoryQueue | None = None
+        self.active = self.paused = self.stopped = self.closed = False
+        self.is_paused_for_link = False
+        """Paused until this connection is lost."""
+        self.in_turn = False
+        self.was_standby = False
+        """Was on standby behind an exclusive subscription."""
+        self.generation = 0
+        self.gap = False
+        self.error = ""
+        self._broker = broker
+        self._queue = queue
+        self._sink = sink
+        self._since = self._broker.clock.now()
+        self._contact = self._broker.clock.monotonic()
+        self._awaits_calls = False
+        self._lost: dict[LostBy, list[Delivery]] = {}
+        self._changes: list[SubscriptionState] = []
+
+    @property
+    def queue(self) -> str:
+        return self._queue
+
+    @property
+    def state(self) -> SubscriptionState:
+        phase = self._phase()
+        if phase in (SubscriptionPhase.ACTIVE, SubscriptionPhase.WAITING):
+            self._contact = (
+                self._broker.clock.monotonic()
+            )  # within one process, only a test's control can interrupt the contact
+        return SubscriptionState(
+            phase=phase,
+            since=self._since,
+            generation=self.generation,
+            gap=self.gap,
+            held=len(self.held) - len(self.undelivered),
+            last_contact=self._contact,
+            error=self.error or None,
+        )
+
+    def _phase(self) -> SubscriptionPhase:
+        if self.closed:
+            return SubscriptionPhase.CLOSED
+        if self.stopped:
+            return SubscriptionPhase.STOPPED
+        if self.memory_queue is None:
+            return SubscriptionPhase.RECOVERING
+        if not self.active:
+            return SubscriptionPhase.WAITING
+        return SubscriptionPhase.PAUSED if self.paused else SubscriptionPhase.ACTIVE
+
+    # What the engine calls
+
+    def pause(self) -> None:
+        self.paused = True
+        self._since = self._broker.clock.now()
+        self._broker.withhold(self)
+
+    async def give_back(self) -> None:
+        self.is_paused_for_link = True
+        self.pause()
+        self._broker.give_back(self)
+
+    def resume(self) -> None:
+        self.is_paused_for_link = False
+        self.paused = False
+        self._since = self._broker.clock.now()
+        self._broker.resume(self)
+
+    async def stop(self) -> None:
+        self.stopped = True
+        self._since = self._broker.clock.now()
+        self._broker.withhold(self)
+
+    async def close(self) -> None:
+        self._broker.end(self)
+
+    # What the broker calls
+
+    def activate(self) -> None:
+        if not self.active:
+            self.active = True
+            if self.was_standby:
+                self.state_changed()
+            self.take_turn()
+
+    def take_turn(self) -> None:
+        """Join the end of the queue's turns, if it has room and may receive messages."""
+        queue = self.memory_queue
+        if queue is None or self.in_turn or not self.active or len(self.held) >= self.prefetch:
+            return
+        if self.link.alive and not (self.paused or self.stopped or self.closed):
+            self.in_turn = True
+            queue.turns.append(self)
+
+    def leave_turn(self) -> None:
+        if self.in_turn and self.memory_queue is not None:
+            self.in_turn = False
+            self.memory_queue.turns.remove(self)
+
+    def add(self, token: int, delivery: Delivery) -> None:
+        self.held[token] = self.undelivered[token] = delivery
+        self.request_calls()
+
+    def remove(self, token: int, by: LostBy | None) -> bool:
+        delivery = self.held.pop(token)
+        if self.undelivered.pop(token, None) is not None:
+            return False
+        if by is not None:
+            self._lost.setdefault(by, []).append(delivery)
+            self.request_calls()
+        return True
+
+    def on_link_lost(self) -> None:
+        if self.is_paused_for_link:
+            self.is_paused_for_link = self.paused = False
+        self.state_changed()
+
+    def state_changed(self) -> None:
+        """Report a change of state that the client did not ask for."""
+        self._since = self._broker.clock.now()
+        self._changes.append(self.state)
+        self.request_calls()
+
+    def request_calls(self) -> None:
+        if not self._awaits_calls:
+            self._awaits_calls = True
+            self.link.request_calls(self)
+
+    def take_calls(self) -> list[SinkCall]:
+        """Return the calls for the sink, to be made outside of the lock. Losses come first, because those deliveries
+        are from an earlier turn."""
+        self._awaits_calls = False
+        calls: list[SinkCall] = []
+        if self._lost:
+            calls += [(self, self._sink.lost, (deliveries, by)) for by, deliveries in self._lost.items()]
+            self._lost = {}
+        if self._changes:
+            calls += [(self, self._sink.changed, (state,)) for state in self._changes]
+            self._changes = []
+        if self.undelivered:
+            calls.append((self, self._sink.deliver, (tuple(self.undelivered.values()),)))
+            self.undelivered = {}
+        return calls
+
+
+type SinkCall = tuple[Subscription, Callable[..., None], tuple[object, ...]]

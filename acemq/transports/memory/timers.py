@@ -11,8 +11,7 @@ from math import inf
 from weakref import WeakMethod
 
 from acemq.core.clock import Clock, Timer
-from acemq.transports.memory.queues import DELAYED, GONE, HELD, QueuedMessage
-from acemq.transports.memory.subscription import ClientLink
+from acemq.transports.memory.queues import DELAYED, GONE, HELD, ClientLink, QueuedMessage
 
 CLOCK_RESOLUTION_SECONDS = 1e-6
 """The resolution of `timedelta`. A timer may fire this much early, by the rounding of floats."""

@@ -21,7 +21,7 @@ from acemq.core.security import Credentials, CredentialsSource, Tls, check_prese
 from acemq.core.security.tls import split_tls, tls_of_scheme
 from acemq.errors import ConfigurationError
 
-# Reads the URL of a broker.
+# The URL
 
 
 HEARTBEAT = 15
@@ -34,6 +34,9 @@ _SHAPE = re.compile(
 _HOST = re.compile(r"(?:\[(?P<v6>[0-9A-Fa-f:.%]+)\]|(?P<name>[^\[\]:@]*))(?::(?P<port>.*))?")
 _NO_ESCAPE = re.compile(r"%(?![0-9A-Fa-f]{2})")
 _FORM = "amqp://user:password@host:5672/vhost"
+
+_SHARED_ANSWER_SECONDS = 1.0
+"""Both connections of a transport share one answer of the source for this long."""
 
 
 class Host(msgspec.Struct, frozen=True):
@@ -136,11 +139,7 @@ def _decoded(what: str, text: str) -> str:
         raise ConfigurationError(f"the {what} in the URL holds escapes that are not UTF-8") from None
 
 
-# Credentials and TLS of each attempt to connect.
-
-
-_SHARED_ANSWER_SECONDS = 1.0
-"""Both connections of a transport share one answer of the source for this long."""
+# Credentials and TLS
 
 
 class Authenticator:

@@ -22,7 +22,7 @@ from acemq.core.transport import QueueUnavailable, TransportError
 from acemq.errors import DriftError, TopologyError
 
 from . import capabilities, methods
-from .availability import BrokerCalls
+from .broker_calls import BrokerCalls
 from .broker_errors import ACCESS_REFUSED, INTERNAL_ERROR, NOT_FOUND, PRECONDITION_FAILED, drift_of, explain_denial
 from .capabilities import NO_LONGER_MADE
 
@@ -36,6 +36,8 @@ _DELIVERY_LIMIT = "x-delivery-limit"
 
 _STARTING_PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between the tries to declare a queue that is starting."""
+
+MAX_DIFFERENCES = 12
 
 
 class CheckedObject(NamedTuple):
@@ -228,10 +230,7 @@ def closes_connection(error: TransportError, declared: Declaration) -> bool:
     return error.code == INTERNAL_ERROR and declared.kind == "queue" and not (declared.durable or declared.exclusive)
 
 
-# Finds the description that fits a queue with other arguments, for the advice of a `DriftError`.
-
-
-MAX_DIFFERENCES = 12
+# The description that fits an existing queue, for the advice of a `DriftError`
 
 
 async def fitting_call(broker: BrokerCalls, declared: Declaration, drift: Finding) -> str:

@@ -430,3 +430,53 @@ class GetChannel(DeliveryChannel):
             if not request.answered.done():
                 request.answered.set_result(None)
         self._requests.clear()
+
+
+class StreamChannel(ConsumerChannel):
+    """Channel of a subscription to a stream. Its consumer ends only with the channel, and requeues nothing.
+
+    RabbitMQ 3 closes the whole connection for a requeue on a stream. During a pause, the prefetch fills up instead.
+    Section 15 of `fixtures/wire/CONTRACT.md` says where a subscription begins, and where it continues.
+    """
+
+    def __init__(self, connection: AmqpConnection, subscription: Subscription) -> None:
+        super().__init__(connection, subscription)
+        self._counts_deliveries = False
+        self._newest: Delivery | None = None
+        self._has_ended = False
+
+    async def open(self) -> None:
+        await super().open()
+        self.unacked.may_requeue = False
+
+    def cancel(self) -> None: ...
+
+    def requeue_buffered(self) -> None: ...
+
+    def on_delivery(self, tag: int, delivery: Delivery) -> None:
+        self._newest = delivery
+        if not self._buffered:
+            self.connection.protocol.call_after_parsing(self.deliver_buffered)
+        self._buffered.append(delivery)
+
+    def take_unsettled(self) -> Sequence[Delivery]:
+        """Take the unsettled entries.
+
+        The next channel begins at the oldest of them, or else behind the newest entry.
+        """
+        # Only the first call seeks: entries that arrive later lie behind those that it has taken.
+        newest = None if self._has_ended else self._newest
+        self._has_ended = True
+        if newest is not None:
+            oldest = next(iter(self.unacked.deliveries.values()), None)
+            offset = (oldest or newest).headers.get(STREAM_OFFSET)
+            if isinstance(offset, int):
+                self._subscription.seek(offset + (oldest is None))
+        return super().take_unsettled()
+
+    async def close(self) -> None:
+        """Cancel the consumer first. Otherwise RabbitMQ 3.10 goes on to list it."""
+        if self.is_open:
+            self.flush()
+            super().cancel()
+        await super().close()

@@ -29,7 +29,7 @@ from acemq.transports.base.events import Condition
 
 from .broker_errors import queue_error
 from .connection import AmqpConnection
-from .delivery_channel import ConsumerChannel
+from .delivery_channel import ConsumerChannel, StreamChannel
 from .exclusive import (
     ACQUIRE_RETRY_SECONDS,
     CONSUMER_CHECK_SECONDS,
@@ -41,7 +41,7 @@ from .prefetch_mark import PrefetchMark, take_at_once
 from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
-from .subscribe_options import StreamChannel, SubscribeOptions, offset_argument
+from .subscribe_options import SubscribeOptions, offset_argument
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries, requeue
 

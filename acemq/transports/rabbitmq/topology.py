@@ -34,7 +34,8 @@ from acemq.core.transport import (
 from acemq.errors import ConfigurationError
 
 from . import capabilities, methods
-from .availability import SILENCE_SECONDS, BrokerCalls, Method
+from .availability import SILENCE_SECONDS
+from .broker_calls import BrokerCalls, Method
 from .broker_errors import (
     ACCESS_REFUSED,
     LOCKED,

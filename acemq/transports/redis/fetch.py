@@ -38,10 +38,10 @@ from acemq.transports.base.subscription import LeaseHolder
 from acemq.transports.base.topology import queue_for_expired
 
 from . import scripts
+from .attempts import Attempts
 from .entries import EntryLease, FetchedEntry, NewEntry, milliseconds, to_delivery
 from .keys import RedisQueue
 from .reconnector import CALL_SECONDS, RETRY_SECONDS
-from .scripts import Attempts
 from .settle import REMOVE, UNDO_FETCH
 lazy from .parts import RedisParts
 
@@ -89,7 +89,8 @@ class RedisFetcher:
         self._holder = holder
         self._clock = parts.server.options.clock
         self._lease_milliseconds = milliseconds(lease or queue.queue.lease or parts.server.options.lease)
-        self.queue, self.is_exclusive = queue, exclusive
+        self.queue = queue
+        self.is_exclusive = exclusive
         self.term = 0
         self.active_until = inf
         """End of its lease of the exclusive queue, by the transport's clock. `inf`: it has none."""
@@ -274,16 +275,18 @@ class RedisFetcher:
         )
 
 
-# One call of `pull`.
-
-
 class RedisPull:
-    """It fetches in a task of its own, so that it can return the messages of a cancelled caller to their queue."""
+    """One call of `pull`.
+
+    It fetches in a task of its own, so that it can return the messages of a cancelled caller to their queue.
+    """
 
     def __init__(self, parts: RedisParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
         self._parts = parts
         self._server = parts.server
-        self._queue, self._most, self._lease = queue, most, lease
+        self._queue = queue
+        self._most = most
+        self._lease = lease
         self._until = parts.server.time() + wait.total_seconds()
         self._fetcher: RedisFetcher | None = None
         self._fetched: dict[EntryLease, Delivery] = {}

@@ -44,6 +44,13 @@ from .subscription import RedisSubscription
 
 log = logging.getLogger("acemq.redis")
 
+_POWER_FAILURE = {
+    "always": "confirmed messages survive a power failure",
+    "everysec": "a power failure can lose the confirmed messages of the last two seconds",
+    "no": "a power failure loses the confirmed messages that the operating system has not written yet",
+    "unknown": "CONFIG GET is forbidden, so ask the operator what a power failure loses",
+}
+
 
 class RedisTransport(LifeCycle[RedisParts]):
     """A `Transport` on Redis or Valkey."""
@@ -52,7 +59,8 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     def __init__(self, address: RedisAddress, options: RedisOptions) -> None:
         super().__init__(address.endpoint, options.clock, options.on_change, log)
-        self.address, self.options = address, options
+        self.address = address
+        self.options = options
         self._capabilities = capabilities_for(options, None)
 
     # State
@@ -233,15 +241,7 @@ class RedisTransport(LifeCycle[RedisParts]):
         return [each.queue for each in subscriptions if await each.keep_queue_apart(since)]
 
 
-# The capabilities of the transport, and what the server keeps as it is configured.
-
-
-_POWER_FAILURE = {
-    "always": "confirmed messages survive a power failure",
-    "everysec": "a power failure can lose the confirmed messages of the last two seconds",
-    "no": "a power failure loses the confirmed messages that the operating system has not written yet",
-    "unknown": "CONFIG GET is forbidden, so ask the operator what a power failure loses",
-}
+# Capabilities, which depend on how the server is configured
 
 
 def capabilities_for(options: RedisOptions, facts: RedisFacts | None) -> Capabilities:

@@ -1,4 +1,4 @@
-"""Routes messages and writes them to their queues. A write is repeated only if it certainly has not happened."""
+"""Publishes messages to their queues. A write is repeated only if it certainly has not happened."""
 
 import asyncio
 import logging
@@ -32,6 +32,8 @@ from .options import make_client
 from .reconnector import RETRY_SECONDS, RedisReconnector
 from .topology import RedisTopology
 
+log = logging.getLogger("acemq.redis")
+
 MAX_BYTES_PER_SCRIPT = 4 * 1024 * 1024
 """A larger message has a script of its own."""
 
@@ -41,6 +43,8 @@ _UNANSWERED = PublishResult(Published.FAILED, TimedOut("no answer within the tim
 
 type Progress = dict[NewEntry, dict[str, PublishResult]]
 """Results of each message by queue. The empty name has a result that concerns the whole message."""
+
+PROBE_SECONDS = 1.0
 
 
 class RedisPublisher:
@@ -294,18 +298,14 @@ def _combine(results: dict[str, PublishResult]) -> PublishResult:
     return PublishResult(Published.FAILED, kind(f"it reached some queues, but maybe not {names}: {first.error}"))
 
 
-# Remembers why the server refuses publishes, and finds out when it accepts them again.
-
-
-log = logging.getLogger("acemq.redis")
-
-PROBE_SECONDS = 1.0
-
-
 class RedisBlocks:
+    """Remembers why the server refuses publishes, and finds out when it accepts them again."""
+
     def __init__(self, server: RedisReconnector, client: RedisClient, on_change: Callable[[], None]) -> None:
         """`client` is that of the publisher."""
-        self._server, self._client, self._on_change = server, client, on_change
+        self._server = server
+        self._client = client
+        self._on_change = on_change
         self.lack_of_replicas: Blocked | None = None
         """While it is set, the server would take messages that cannot be confirmed. Each retry would add a copy."""
         self._probe_keys: dict[str, bytes] = {}
@@ -371,13 +371,13 @@ class RedisBlocks:
         self._on_change()
 
 
-# The list of queues that may hold messages with an expiry, so that the cleanup need not visit all queues.
-#
-# A script cannot write both to a queue and to the list, which are on different nodes of a cluster. So a publisher adds
-# its queues afterwards.
-
-
 class ExpiringQueues:
+    """The list of queues that may hold messages with an expiry, so that the cleanup need not visit all queues.
+
+    A script cannot write both to a queue and to the list, which are on different nodes of a cluster. So a publisher
+    adds its queues afterwards.
+    """
+
     def __init__(self, server: RedisReconnector) -> None:
         self._server = server
         self.key = topology_key(server.options.prefix, "expiring")
@@ -385,7 +385,8 @@ class ExpiringQueues:
         """Queues to which this client has written such a message since `flush`."""
 
     async def flush(self) -> None:
-        names, self.unlisted = self.unlisted, set()
+        names = self.unlisted
+        self.unlisted = set()
         try:
             await self._change(("add",), list(names))
         except BaseException:

@@ -1,4 +1,4 @@
-"""Declares and deletes queues and exchanges, and declares again what the server has lost.
+"""Keeps the topology on the server, and declares again what the server has lost.
 
 On a cluster, a queue's declaration and its keys are on different nodes, so each change has two steps. A client that
 finds the first step without the second completes it.
@@ -29,14 +29,17 @@ from acemq.transports.base.topology import (
 )
 
 from . import scripts
+from .attempts import Attempts
 from .keys import RedisQueue, topology_key
 from .reconnector import RedisReconnector
-from .scripts import Attempts
 
 log = logging.getLogger("acemq.redis")
 
 MAX_CONCURRENT_QUEUES = 50
 """Queues whose keys a declaration checks or creates at once."""
+
+OWNER_LEASE_SECONDS = 60
+"""A private queue stays this long after the last renewal of its owner's marker."""
 
 
 class RedisTopology:
@@ -46,7 +49,8 @@ class RedisTopology:
     """
 
     def __init__(self, server: RedisReconnector, on_change: Callable[[], None]) -> None:
-        self._server, self._on_change = server, on_change
+        self._server = server
+        self._on_change = on_change
         self._prefix = server.options.prefix
         self._marker = RedisMarker(server)
         self.client_id = self._marker.client_id
@@ -283,19 +287,19 @@ class RedisTopology:
         return bool(is_removed)
 
 
-# The topology as the fields of one hash. The name of a field is a JSON array.
-#
-# ["exchange", name]                      its kind ["queue", name]                         its id, a space, and its
-# options ["binding", queue, exchange, pattern]   1 ["owner", queue, client]                1, for each client that has
-# declared a private queue version                                 a random text that each change replaces
-
-
 def field_name(*parts: str) -> bytes:
     return msgspec.json.encode(parts)
 
 
 class StoredTopology(TopologySnapshot[RedisQueue]):
-    """The topology at one version."""
+    """The topology at one version, stored as the fields of one hash. The name of a field is a JSON array.
+
+    ["exchange", name]                      its kind
+    ["queue", name]                         its id, a space, and its options
+    ["binding", queue, exchange, pattern]   1
+    ["owner", queue, client]                1, for each client that has declared a private queue
+    version                                 a random text that each change replaces
+    """
 
     def __init__(self, prefix: str, fields: Mapping[bytes, bytes], earlier: StoredTopology | None = None) -> None:
         """A queue that has not changed since `earlier` stays the same object."""
@@ -342,14 +346,9 @@ class StoredTopology(TopologySnapshot[RedisQueue]):
         return [word for field, new in wanted.items() for word in (field, self.fields.get(field, b""), new.encode())]
 
 
-# The marker of a client: how many declarations it has made, and when it last showed that it runs.
-
-
-OWNER_LEASE_SECONDS = 60
-"""A private queue stays this long after the last renewal of its owner's marker."""
-
-
 class RedisMarker:
+    """The marker of a client: how many declarations it has made, and when it last showed that it runs."""
+
     def __init__(self, server: RedisReconnector) -> None:
         self._server = server
         self.client_id = token_hex(8)

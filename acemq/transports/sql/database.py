@@ -28,7 +28,7 @@ from acemq._drivers.sql.errors import advice_for, error_text
 from acemq._drivers.sql.home_schema import visible_schema
 from acemq._drivers.sql.isolation import begin_at, isolation_level
 from acemq._drivers.sql.looks import STATEMENT_SECONDS, find_writers, table_version
-from acemq._drivers.sql.notifications import notify_if_alone
+from acemq._drivers.sql.notifying import notify_if_alone
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
 from acemq._drivers.sql.server import ServerInfo, read_server_info
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile

@@ -38,6 +38,8 @@ FEW_LEFT = 2
 STANDBY_POLL_SECONDS = 1.0
 """How often a standby consumer tries to take over an exclusive queue."""
 
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
 
 class Subscription(LeasedSubscription[DeliveryHandle]):
     """A subscription to a queue in the database."""
@@ -46,7 +48,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self, parts: SqlParts, queue: str, sink: Sink, *, prefetch: int, lease: float, exclusive: bool
     ) -> None:
         super().__init__(queue, sink, prefetch, parts.options.clock, log, exclusive=exclusive)
-        self._parts, self.lease = parts, lease
+        self._parts = parts
+        self.lease = lease
         self._least_fetch = sink.least_fetch if implements(sink, FetchesInBatches) else 1
         self.queue_id: int | None = None
         self.exclusive = ExclusiveLease(parts) if exclusive else None
@@ -351,10 +354,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._enter_phase(SubscriptionPhase.WAITING)
 
 
-# Makes deliveries of fetched rows.
-
-
-_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+# Deliveries of fetched rows
 
 
 def _message_id_in(headers: Headers) -> str | None:

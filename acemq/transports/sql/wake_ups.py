@@ -1,4 +1,7 @@
-"""Wakes the consumers of a queue: those of this transport directly, and those of others by a notification."""
+"""Wakes the consumers of a queue: those of this transport directly, and those of others by a notification.
+
+For messages from other processes, PostgreSQL sends notifications. A SQLite file is checked for changes.
+"""
 
 import asyncio
 import logging
@@ -13,7 +16,8 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq._drivers.sql.errors import error_text
-from acemq._drivers.sql.notifications import NotifyLater, PostgresListener, notify_later_on
+from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.notifying import NotifyLater, notify_later_on
 from acemq._drivers.sql.sqlite_file import SqliteFile
 from acemq._drivers.sql.statements import TableNames
 from acemq._util.aio import end_task
@@ -22,8 +26,19 @@ from acemq.transports.base.events import TimedEvent
 from .database import Database, FileDatabase, ServerDatabase
 from .reconnector import Reconnector
 
+log = logging.getLogger("acemq.sql")
+
 LISTENER_RESTART_SECONDS = 0.2
 """Pause before a new listening connection is opened: the server may be closing all of them."""
+
+FILE_CHECK_SECONDS = 0.02
+"""Pause between two checks of a SQLite file."""
+DEBOUNCE_SECONDS = 0.025
+"""Shortest time between two notifications for one queue: notifications make commits wait for each other."""
+NOTIFIED_POLL_SECONDS = 5.0
+"""Pause between two fetches of an idle consumer that is notified of new messages."""
+TOPOLOGY_CHANGED = "t"
+"""Payload of a notification that the topology has changed."""
 
 
 class WakeUps:
@@ -150,20 +165,7 @@ class WakeUps:
             )
 
 
-# Notices messages that other processes have published. PostgreSQL sends notifications; a SQLite file is checked for
-# changes.
-
-
-log = logging.getLogger("acemq.sql")
-
-FILE_CHECK_SECONDS = 0.02
-"""Pause between two checks of a SQLite file."""
-DEBOUNCE_SECONDS = 0.025
-"""Shortest time between two notifications for one queue: notifications make commits wait for each other."""
-NOTIFIED_POLL_SECONDS = 5.0
-"""Pause between two fetches of an idle consumer that is notified of new messages."""
-TOPOLOGY_CHANGED = "t"
-"""Payload of a notification that the topology has changed."""
+# Notifications from other processes
 
 
 class Notification(msgspec.Struct, frozen=True):
@@ -221,7 +223,9 @@ class FileNotifier:
     def __init__(
         self, file: FileDatabase, on_notification: Callable[[int | None], None], on_replaced: Callable[[str], None]
     ) -> None:
-        self._file, self._on_notification, self._on_replaced = file, on_notification, on_replaced
+        self._file = file
+        self._on_notification = on_notification
+        self._on_replaced = on_replaced
         self._task: asyncio.Task[None] | None = None
         self.is_connected = False
 
@@ -231,7 +235,8 @@ class FileNotifier:
             self._task = asyncio.create_task(self._watch(seen), name="acemq watches its file")
 
     async def stop(self) -> None:
-        task, self._task = self._task, None
+        task = self._task
+        self._task = None
         if task is not None:
             await end_task(task)
         self.is_connected = False
@@ -265,7 +270,9 @@ class PostgresNotifier:
         on_listener_lost: Callable[[], object],
         instance_id: str,
     ) -> None:
-        self._server, self._on_notification, self._instance_id = server, on_notification, instance_id
+        self._server = server
+        self._on_notification = on_notification
+        self._instance_id = instance_id
         self.listener = PostgresListener(
             lambda: server.listener_engine(), channel_of(server.tables), self._on_payload, on_listener_lost
         )

@@ -13,7 +13,7 @@ from acemq.core.transport import AccessDenied, Settlement, Verb
 from acemq.engine.connection import runtime_of
 from acemq.transports.memory import raises
 from acemq.transports.memory.faults import delay
-from acemq.transports.memory.subscription import Subscription
+from acemq.transports.memory.queues import Subscription
 from tests.engine.consuming.crashing import crash
 from tests.patterns.bank import bank as bank
 from tests.support.leases import expire_leases

@@ -10,7 +10,7 @@ import acemq
 from acemq import Ack, BlockedError, Topology, WhenBlocked
 from acemq._drivers.redis import server as redis_checks
 from acemq.core.transport import AccessDenied, Blocked, Published, TimedOut
-from acemq.transports.redis import publish, scripts
+from acemq.transports.redis import attempts, publish, scripts
 from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, calls, key, numbered
 
@@ -62,7 +62,7 @@ async def test_mark_of_a_deleted_queue_expires_only_after_its_declaration_is_gon
 
 
 async def test_declaring_ends_with_an_error_if_the_server_keeps_nothing(start_redis, open_client, monkeypatch):
-    monkeypatch.setattr(scripts, "PAUSE_STEP_SECONDS", 0)
+    monkeypatch.setattr(attempts, "PAUSE_STEP_SECONDS", 0)
     server = start_redis(maxmemory_policy="allkeys-lru", maxmemory="1")
     client = await open_client(server.url, allow_eviction=True)
     with pytest.raises(TimedOut, match="evicts keys"):

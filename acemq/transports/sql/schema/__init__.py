@@ -12,8 +12,9 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, install_lock, script
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, script
 from acemq._drivers.sql.dialects import DIALECTS, Dialect, ErrorKind
+from acemq._drivers.sql.install_lock import install_lock
 from acemq._drivers.sql.statements import Statements, TableNames, decode_text
 from acemq.core.transport import SchemaMissing
 from acemq.errors import ConfigurationError
