@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import App, DbIdempotencyStore, UnitOfWork
 from acemq.ops.setup import claim_sizes
-from acemq.stores.sql.claims import rows as growth
+from acemq.stores.sql.claims import rows
 from tests.stores.places import DATABASES, url_for
 from tests.support.tiers import full_after
 from tests.support.urls import memory_url
@@ -54,7 +54,7 @@ async def test_only_the_last_day_counts_with_the_retention_of_each_claim(kind, r
 @pytest.mark.full
 @pytest.mark.parametrize("kind", DATABASES)
 async def test_a_busy_day_is_sampled(kind, request, tmp_path, monkeypatch):
-    monkeypatch.setattr(growth, "MAX_ROWS_PER_READ", 100)
+    monkeypatch.setattr(rows, "MAX_ROWS_PER_READ", 100)
     engine = await fill(url_for(kind, request, tmp_path), per_day=86_400)
     statements = []
     event.listen(engine.sync_engine, "before_cursor_execute", lambda *given: statements.append(given[2]))
@@ -74,7 +74,7 @@ async def test_the_commands_name_max_wait_only_for_a_large_table(run, tmp_path, 
 
     small = await printed()
     assert ("about 1 MB, at the last day's rate of 100 claims" in small, "max_wait" in small) == (True, False)
-    monkeypatch.setattr(growth, "BYTES_PER_CLAIM", 10**7)
+    monkeypatch.setattr(rows, "BYTES_PER_CLAIM", 10**7)
     assert "about 31.0 GB" in (large := await printed())
     assert "max_wait of 30 days; lower max_wait" in large
 

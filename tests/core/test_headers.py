@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from acemq.core import headers as h
 from acemq.errors import ConfigurationError
-from acemq.stores.sql.outbox import rows as outbox_headers
+from acemq.stores.sql.outbox.rows import decode_headers, encode_headers
 
 WHOLE = datetime(2027, 1, 2, 3, 4, 5, tzinfo=UTC)
 
@@ -253,4 +253,4 @@ def test_text_that_is_no_headers_is_a_value_error(text: str) -> None:
 def test_an_outbox_keeps_the_decimals_of_other_clients_as_numbers() -> None:
     """Released relays read the text, too."""
     theirs: dict[str, Any] = {"price": Decimal("1.5"), "all": [Decimal(2)]}
-    assert outbox_headers.decode_headers(outbox_headers.encode_headers(theirs)) == {"price": 1.5, "all": [2.0]}
+    assert decode_headers(encode_headers(theirs)) == {"price": 1.5, "all": [2.0]}

@@ -21,12 +21,13 @@ from acemq._drivers.sql.address import making_engine, parse
 from acemq._drivers.sql.borrowed_connection import borrow, connection_behind, is_borrowed
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, drop_idle, retry_transaction, run_transaction
-from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating, install_lock, lock_of
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
 from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._drivers.sql.driver_connection import is_ended_by_server
 from acemq._drivers.sql.engines import Login, check_login, connecting, for_pooler, with_own_pool
 from acemq._drivers.sql.errors import error_code, is_rolled_back
 from acemq._drivers.sql.home_schema import HomeSchema
+from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.isolation import begin_at, can_autocommit
 from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq._drivers.sql.pool_gate import PoolGate, keep_one_idle
@@ -49,6 +50,19 @@ NOW_MILLISECONDS: dict[DatabaseKind, str] = {
 }
 """SQL for the milliseconds since 1970. By the clock of the database, so that relays and consumers on many machines
 agree."""
+
+_OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
+    "postgresql": "AUTOCOMMIT",
+    "mysql": "READ COMMITTED",  # its default locks gaps, and would keep callers from inserting
+    "sqlite": None,
+}
+"""Isolation level of the store's own transactions, whatever the application has chosen for its own."""
+
+KEEP_SECONDS = 5.0
+"""After this time, the next call goes through the pool again, so that `pool_pre_ping` and `pool_recycle` apply."""
+
+_DEFAULTS = {"prefix": "acemq_", "schema": None, "create_schema": None, "listen": True, "durability": "power"}
+"""Options of a URL that stores read. Its other options for acemq concern only messages."""
 
 
 class StoreEngine:
@@ -260,14 +274,6 @@ class _Translating(msgspec.Struct):
             self.engine.check_fit(self.table, error)
 
 
-_OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
-    "postgresql": "AUTOCOMMIT",
-    "mysql": "READ COMMITTED",  # its default locks gaps, and would keep callers from inserting
-    "sqlite": None,
-}
-"""Isolation level of the store's own transactions, whatever the application has chosen for its own."""
-
-
 def check_identifier(what: str, name: str) -> str:
     if not isinstance(name, str) or not _IDENTIFIER.fullmatch(name):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise ConfigurationError(
@@ -306,20 +312,16 @@ def _check_is_ours(table: Table, parts: set[str]) -> None:
         )
 
 
-# Keeps a connection to PostgreSQL between the calls of a store. Taking one from a pool costs as much as a fetch.
-
-
-KEEP_SECONDS = 5.0
-"""After this time, the next call goes through the pool again, so that `pool_pre_ping` and `pool_recycle` apply."""
-
-
 class _Taken(NamedTuple):
     connection: AsyncConnection
     until: float
 
 
 class KeptConnection:
-    """It serves only a pool of acemq's own. Concurrent calls take further connections, and the last one keeps its."""
+    """Keeps a connection to PostgreSQL between the calls of a store. Taking one from a pool costs as much as a fetch.
+
+    It serves only a pool of acemq's own. Concurrent calls take further connections, and the last one keeps its.
+    """
 
     def __init__(self, engine: AsyncEngine) -> None:
         self._engine = engine
@@ -380,15 +382,8 @@ def _has_ended(connection: AsyncConnection) -> bool:
     return plain is None or plain.invalidated or is_ended_by_server(plain.connection.driver_connection)
 
 
-# The engine of a store: that of the application, or its own for a URL.
-
-
-_DEFAULTS = {"prefix": "acemq_", "schema": None, "create_schema": None, "listen": True, "durability": "power"}
-"""Options of a URL that stores read. Its other options for acemq concern only messages."""
-
-
 class EngineSource:
-    """An engine, and the options of a store. Connects nowhere."""
+    """The engine of a store, with its options: that of the application, or its own for a URL. Connects nowhere."""
 
     def __init__(
         self,

@@ -1,7 +1,7 @@
 """The table of idempotency claims.
 
-store.py       `DbIdempotencyStore`               claiming.py  one claim in one table
+store.py       `DbIdempotencyStore`               claiming.py  one claim or refusal in one table
 statements.py  its SQL                            horizons.py  the purge, and what it has deleted
-refusals.py    the row of a failed message        rows.py      claims as an operator reads them
-tenants.py     copies in the schemas of tenants   legacy.py    the keys of early versions
+rows.py        claims as an operator reads them   legacy.py    the keys of early versions
+tenants.py     copies in the schemas of tenants
 """

@@ -120,17 +120,14 @@ def _int_or_none(number: Any) -> int | None:
     return None if number is None else int(number)
 
 
-# How the table of claims remembers that `once` has refused a message.
-#
-# A refusal takes the row of the message's claim. So a duplicate meets it in the statement that makes its claim, and a
-# good message needs no further one. The row has the state `REFUSED`, and its `expires_at` is the negative of its end.
-
-
 class StoredRefusal(msgspec.Struct, frozen=True, array_like=True):
-    """What the column `fingerprint` holds of a refused message, as a JSON array. MySQL has 255 bytes for it.
+    """Remembers that `once` has refused a message, as a JSON array in the column `fingerprint`.
+
+    A refusal takes the row of the message's claim. So a duplicate meets it in the statement that makes its claim, and a
+    good message needs no further one. The row has the state `REFUSED`, and its `expires_at` is the negative of its end.
 
     Version 0.5 has written the first five fields, and 0.6 the first nine. Readers ignore further ones, so add fields
-    only at the end.
+    only at the end. MySQL has 255 bytes for the array.
     """
 
     how: str

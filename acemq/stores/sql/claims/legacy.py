@@ -11,8 +11,8 @@ from math import inf
 from sqlalchemy import Connection
 from sqlalchemy.exc import IntegrityError, OperationalError
 
-from acemq._drivers.sql.ddl import stable_hash
 from acemq._drivers.sql.errors import is_lock_timeout
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.lock_waits import short_lock_waits
 from acemq.core.claims.keys import LegacyForm, LegacyKey
 from acemq.stores.sql.claims.statements import IdempotencyStatements

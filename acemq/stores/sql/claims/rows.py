@@ -17,6 +17,17 @@ from acemq.stores.sql.store_engine import NOW_MILLISECONDS
 
 KEYS_PER_STATEMENT = 500
 
+BYTES_PER_CLAIM = 278
+"""A row with its indexes on PostgreSQL 15, without bloat."""
+MAX_ROWS_PER_READ = 20_000
+SAMPLES = 288
+"""The seconds that are read of all busy days together."""
+_MIN_SAMPLES_PER_DAY = 12
+_MAX_DAYS = 31
+_DAY_MS = 86_400_000
+_NEVER_MS = 2**53
+_GOLDEN_RATIO = 0.6180339887
+
 
 class StoredClaim(msgspec.Struct, frozen=True):
     """What the row of one key says."""
@@ -55,24 +66,6 @@ def _claim_in(row: Row[Any]) -> StoredClaim:
     return StoredClaim("handled", at, note=fingerprint if kind_of(fingerprint) == BODY else None, ended_at=ended_at)
 
 
-# Estimates the size that a table of claims reaches, if claims keep coming at the rate of the last day.
-#
-# Only the end of a claim has an index, and the retention of each handler decides on which day that is. So each day with
-# such ends is read. Of a busy day only some seconds are read, so that the cost does not depend on the table's size.
-
-
-BYTES_PER_CLAIM = 278
-"""A row with its indexes on PostgreSQL 15, without bloat."""
-MAX_ROWS_PER_READ = 20_000
-SAMPLES = 288
-"""The seconds that are read of all busy days together."""
-_MIN_SAMPLES_PER_DAY = 12
-_MAX_DAYS = 31
-_DAY_MS = 86_400_000
-_NEVER_MS = 2**53
-_GOLDEN_RATIO = 0.6180339887
-
-
 class ClaimGrowth(NamedTuple):
     claims_per_day: int
     size: int
@@ -80,7 +73,14 @@ class ClaimGrowth(NamedTuple):
 
 
 def estimate_growth(connection: Connection, location: TableLocation, max_wait: timedelta) -> ClaimGrowth:
-    """Read the table without a lock. The copies in the schemas of tenants are left out."""
+    """Estimate the size that a table of claims reaches, if claims keep coming at the rate of the last day.
+
+    Only the end of a claim has an index, and the retention of each handler decides on which day that is. So each day
+    with such ends is read. Of a busy day only some seconds are read, so that the cost does not depend on the table's
+    size.
+
+    It reads the table without a lock. The copies in the schemas of tenants are left out.
+    """
     ends = _ClaimEnds(connection, location)
     days = {start: ends.read(start, _DAY_MS) for start in ends.days()}
     busy = [start for start, found in days.items() if found is None]

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import ARRAY, BigInteger, Connection, LargeBinary, Table, Text, TextClause, bindparam, text
 
-from acemq._drivers.sql.ddl import stable_hash
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.watch.statements import MARK_TRANSACTION
 from acemq.core.claims.arrivals import LEAST_MAX_WAIT_MS
 from acemq.stores import hashed_key

@@ -24,6 +24,13 @@ reminders. The column `not_before` has the true due time."""
 
 _DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id, r.order_key, r.last_error"
 
+IS_PENDING_WITHOUT_INDEX = "{}published_at + 0 IS NULL"
+"""Tests whether a row that is found by `seq` or `id` is pending.
+
+While its statistics say that nothing is pending, a planner would rather read a whole index of pending records for each
+of them. With `+ 0`, no such index fits.
+"""
+
 
 def hidden(parameter: str, sql_type: str = "bigint") -> str:
     """Hide the value of a parameter from the planner of PostgreSQL, which then keeps one plan for all values."""
@@ -248,15 +255,7 @@ class DueRecords:
         )
 
 
-IS_PENDING_WITHOUT_INDEX = "{}published_at + 0 IS NULL"
-"""Tests whether a row that is found by `seq` or `id` is pending.
-
-While its statistics say that nothing is pending, a planner would rather read a whole index of pending records for each
-of them. With `+ 0`, no such index fits.
-"""
-
-
-# The figures of the pending records of an outbox: their query, and how its row is read.
+# The figures of the pending records
 
 
 def figures_of(pending: str) -> str:

@@ -1,4 +1,4 @@
-"""Reads a record from a row of an outbox table. Another program may have written the row, so no column is trusted."""
+"""The form of a record in an outbox table. Another program may have written a row, so no column is trusted."""
 
 import base64
 import json
@@ -17,6 +17,8 @@ from acemq.stores import OutboxRecord
 from acemq.stores.sql.outbox.statements import DELAYED
 
 _NO_TIME = from_millis(0)
+
+_JSON = json.JSONEncoder(separators=(",", ":"))
 
 
 def read_record(row: Row[Any]) -> tuple[OutboxRecord, list[str]]:
@@ -53,10 +55,7 @@ def _decode_text(stored: Any) -> Any:
     return stored.decode() if isinstance(stored, bytes) else stored
 
 
-# Headers of an outbox record as JSON. Types that JSON lacks are objects with one key that begins with `$`.
-
-
-_JSON = json.JSONEncoder(separators=(",", ":"))
+# Headers as JSON. Types that JSON lacks are objects with one key that begins with `$`.
 
 
 def encode_headers(headers: Headers) -> str:

@@ -14,18 +14,14 @@ from acemq._drivers import django
 from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.commits import CommitNotifier, Committer, wake_after_commit
 from acemq._drivers.sql.compiled import execute_compiled, pyformat_text
-from acemq._drivers.sql.ddl import TableLocation, creating, script, stable_hash
+from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
 from acemq._drivers.sql.errors import is_duplicate_key
 from acemq._drivers.sql.home_schema import HomeSchema
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction, autoflush
-from acemq._drivers.sql.notifications import (
-    UNSENT,
-    NotifyLater,
-    PostgresListener,
-    notify_later_in_django,
-    notify_later_on,
-)
+from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_in_django, notify_later_on
 from acemq._drivers.sql.old_snapshots import SnapshotWatch
 from acemq._drivers.sql.upgrades import upgrade
 from acemq._drivers.sql.watch.engines import note_worker

@@ -1,4 +1,19 @@
-"""Writes records to an outbox table, through the connection of any library. `writer.py` explains the locks."""
+"""Writes records to an outbox table, through the connection of any library.
+
+A record gets its number `seq` only after its key is locked, and the lock lasts until the commit. So the numbers of a
+key grow in the order of the commits. SQLite's single writer is that lock. On a server, a record takes three:
+
+    lock                          mode        purpose
+    its destination and key       exclusive   the order. Order 7 in one queue does not wait for customer 7 in another.
+    its key alone                 shared      keeps out a writer on MySQL that does not know its transaction
+    the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: see `GROUP_SLOTS`.
+
+Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one
+key to several destinations take turns, in any order of their sends. Later keys take no gate, so gates cannot
+deadlock.
+
+PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`, where each kind has its own range.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -12,9 +27,9 @@ from weakref import WeakSet
 from sqlalchemy import RootTransaction, Table, TextClause
 from sqlalchemy.engine import Dialect
 
-from acemq._drivers.sql.ddl import stable_hash
 from acemq._drivers.sql.dialects import DatabaseKind
-from acemq._drivers.sql.notifications import UNSENT, notifying
+from acemq._drivers.sql.install_lock import stable_hash
+from acemq._drivers.sql.notifying import UNSENT, notifying
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE
 from acemq.codec.opaque import is_opaque, is_same_payload
 from acemq.core.envelope import to_millis
@@ -49,6 +64,15 @@ MAX_CANCEL_TRIES = 1_000
 
 _PAST_THEIR_GATE: WeakSet[RootTransaction] = WeakSet()
 """Transactions on MySQL that have locked a key. PostgreSQL keeps this in a setting of the transaction."""
+
+KEY_GROUPS = 64
+"""On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
+
+GATE_SLOTS = 4_096
+"""On MySQL, the number of negative slots that are gates. The others are for destinations."""
+
+_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
+_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
 
 
 class RowWriter:
@@ -241,31 +265,8 @@ def _parts_of(records: Sequence[OutboxRecord]) -> Iterator[Sequence[OutboxRecord
         yield part
 
 
-# SQL statements that lock keys and add records to an outbox table, in the caller's transaction.
-#
-# A record gets its number `seq` only after its key is locked, and the lock lasts until the commit. So the numbers of a
-# key grow in the order of the commits. SQLite's single writer is that lock. On a server, a record takes three:
-#
-#     lock                          mode        purpose
-#     its destination and key       exclusive   the order. Order 7 in one queue does not wait for customer 7 in another.
-#     its key alone                 shared      keeps out a writer on MySQL that does not know its transaction
-#     the group of its key          shared      PostgreSQL: keeps out a large import. MySQL: see `GROUP_SLOTS`.
-#
-# Before these, the first keyed record of a transaction takes the *gate* of its key. So two transactions that send one
-# key to several destinations take turns, in any order of their sends. Later keys take no gate, so gates cannot
-# deadlock.
-#
-# PostgreSQL has advisory locks for all that. MySQL locks rows of `{table}_slots`, where each kind has its own range.
+# Statements
 
-
-KEY_GROUPS = 64
-"""On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
-
-GATE_SLOTS = 4_096
-"""On MySQL, the number of negative slots that are gates. The others are for destinations."""
-
-_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
-_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
 
 _LOCK_KEY = """
     CASE
