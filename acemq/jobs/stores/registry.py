@@ -81,9 +81,6 @@ def needing_sql(what: str = "A job store in a database") -> Generator[None]:
         raise MissingExtraError(what, "sql") from None
 
 
-# Refuses a job store that lacks a part of the port.
-
-
 def check_job_store(store: object) -> None:
     """Raise `ConfigurationError` unless the store has all of `JobStore`, and the methods of its capabilities."""
     if is_deferred(store) or implements(store, FrameworkJobStore):

@@ -1,4 +1,12 @@
-"""What every job store knows of sagas."""
+"""What every job store knows of sagas.
+
+The stored reasons are those of version 0.1, which had no sagas. So for `compensated` and `unresolved`, a shared store
+writes the nearest of them. It marks the type of the error with the true one:
+`compensated: ConnectionError`.
+
+All sagas that die between their start and their end get one fault. Stores have an index of faults. By it these sagas
+are found among any number of dead jobs, and the retention keeps them.
+"""
 
 from collections.abc import Iterable
 
@@ -6,7 +14,7 @@ from msgspec.structs import replace
 
 from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord, JobStatus
 
-# How a store knows a saga, and whether that has steps to undo.
+# Whether a saga has steps to undo
 
 
 SAGA_HEADER = "acemq-saga"
@@ -26,10 +34,7 @@ def has_begun(runs: Iterable[AttemptRecord]) -> bool:
     )
 
 
-# The stored form of the reasons `compensated` and `unresolved`.
-#
-# The stored reasons are those of version 0.1, which had no sagas. So a shared store writes the nearest of them, and
-# marks the type of the error with the true one: `compensated: ConnectionError`.
+# The stored form of the reasons `compensated` and `unresolved`
 
 
 _STORED_AS = {DeadReason.COMPENSATED: DeadReason.CANCELLED, DeadReason.UNRESOLVED: DeadReason.FATAL}
@@ -71,10 +76,7 @@ def _mark(reason: DeadReason) -> str:
 MARKS = tuple(map(_mark, _STORED_AS))
 
 
-# Gives one fault to all sagas that die between their start and their end.
-#
-# Stores have an index of faults. By it these sagas are found among any number of dead jobs, and the retention keeps
-# them.
+# Half-done sagas
 
 
 SAGA_PREFIX = "saga."

@@ -361,14 +361,15 @@ def _needs_key(row: JobRow) -> bool:
     return row.dedupe is not None and row.dedupe.until is Until.DONE
 
 
-# The operations of `acemq.jobs.stores.cancelled` in memory.
-
-
 class MemoryCancelledJobs:
-    """No operation waits, so no job changes between two of them."""
+    """The operations of `acemq.jobs.stores.cancelled` in memory.
+
+    No operation waits, so no job changes between two of them.
+    """
 
     def __init__(self, data: JobData, until: datetime) -> None:
-        self._data, self._until = data, until
+        self._data = data
+        self._until = until
 
     def _is_expired(self, row: JobRow) -> bool:
         is_old = row.finished_at is not None and row.finished_at <= self._until

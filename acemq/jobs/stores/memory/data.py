@@ -70,7 +70,9 @@ class KnownWorker(msgspec.Struct):
 class JobData:
     def __init__(self, clock: Clock, *, max_active: int, max_done: int, max_dead: int) -> None:
         self.clock = clock
-        self.max_active, self._max_done, self._max_dead = max_active, max_done, max_dead
+        self.max_active = max_active
+        self._max_done = max_done
+        self._max_dead = max_dead
         self.is_closed = False
         self.active = ActiveJobs(clock.now)
         self.order = JobOrder(self)
@@ -299,10 +301,9 @@ class JobData:
             self.claims[row.task, done.key] = ClaimEntry(row.run, now + done.retention)
 
 
-# Locks and dependencies in a job store in memory, by the rules of `acemq.jobs.stores.order`.
-
-
 class JobOrder:
+    """Locks and dependencies in a job store in memory, by the rules of `acemq.jobs.stores.order`."""
+
     def __init__(self, data: JobData) -> None:
         self._data = data
         self._lines: dict[str, list[tuple[datetime, str]]] = {}
@@ -345,7 +346,8 @@ class JobOrder:
             self._update_dependants(row)
 
     def ended(self, row: JobRow, now: datetime) -> None:
-        was_blocked, row.blocked = row.blocked, None
+        was_blocked = row.blocked
+        row.blocked = None
         if row.lock is None and not row.dependants:
             return
         with self.changes(now):

@@ -154,12 +154,12 @@ class RedisJobControls(RedisJobReading):
         return await purge_cancelled(RedisCancelledJobs(self._runner, retention.cancelled), purged, most)
 
 
-# The operations of `acemq.jobs.stores.cancelled` in Redis.
-
-
 class RedisCancelledJobs:
+    """The operations of `acemq.jobs.stores.cancelled` in Redis."""
+
     def __init__(self, runner: RedisJobRunner, kept: timedelta) -> None:
-        self._runner, self._kept = runner, kept
+        self._runner = runner
+        self._kept = kept
 
     async def expired(self) -> AsyncGenerator[Sequence[str]]:
         after: str | Literal[False] = ""

@@ -38,6 +38,11 @@ RECORDS_PER_READ = 200
 
 _PLACES = {JobState.SUCCEEDED: Place.ARCHIVE, JobState.DEAD: Place.DEAD}
 
+_FIELDS = (
+    "tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock", "dedupe_key",
+    "error",
+)  # fmt: skip
+
 
 class RedisJobReading:
     _runner: RedisJobRunner
@@ -164,15 +169,6 @@ class RedisJobReading:
             after = rows[-1][0]
 
 
-# Finds the jobs of a filter, in steps that each read a bounded part of one list.
-
-
-_FIELDS = (
-    "tag", "schedule", "fault", "reason", "queue", "task", "created_by", "state", "group", "lock", "dedupe_key",
-    "error",
-)  # fmt: skip
-
-
 def entry_of(cursor: Cursor) -> str:
     return stamp(cursor.at) + cursor.id
 
@@ -182,8 +178,12 @@ def cursor_of(entry: str) -> Cursor:
 
 
 class JobSearch:
+    """Finds the jobs of a filter, in steps that each read a bounded part of one list."""
+
     def __init__(self, runner: RedisJobRunner, place: Place, match: JobFilter, after: Cursor | None = None) -> None:
-        self._runner, self._place, self._match = runner, place, match
+        self._runner = runner
+        self._place = place
+        self._match = match
         self._first = stamp(match.since) if match.since else ""
         ends = stamp(match.until) if match.until else None, entry_of(after) if after else None
         self._before = min((end for end in ends if end), default=None)
@@ -210,7 +210,10 @@ class JobSearch:
             fields["reason"], mark, has_mark = stored_filter(self._match.reason)
             if mark:
                 fields["mark"] = mark if has_mark else ""
-        for name in ("tag", "schedule", *(("fault", "reason") if self._place is Place.DEAD else ())):
+        indexed = ["tag", "schedule"]
+        if self._place is Place.DEAD:
+            indexed += ["fault", "reason"]
+        for name in indexed:
             if name in fields:
                 return [f"{self._place}:{name}:{fields.pop(name)}"], fields
         queue = fields.pop("queue", None)

@@ -18,6 +18,12 @@ LARGE_CALL_SIZE = 10_000
 
 _FIELDS_IF_SET = ("node", "priority", "tags", "max_attempts", "retry_after_crash", "lock", "after_end", "group")
 
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+MICROSECOND = timedelta(microseconds=1)
+MAX_MICROSECONDS = 2**53
+"""The numbers of Lua are exact up to here: 285 years, or the year 2255."""
+STAMP_LENGTH = 16
+
 
 class StoredCall(msgspec.Struct, array_like=True, omit_defaults=True, gc=False):
     """The part of a job that the script does not read."""
@@ -160,14 +166,7 @@ def job_record(shown: dict[str, Any]) -> JobRecord:
     return as_read(from_lua(JobRecord, shown | msgspec.structs.asdict(_decode_call(shown["call"]))))
 
 
-# Converts values for the script and back. In Lua, times and durations are microseconds, and `None` is no field.
-
-
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-MICROSECOND = timedelta(microseconds=1)
-MAX_MICROSECONDS = 2**53
-"""The numbers of Lua are exact up to here: 285 years, or the year 2255."""
-STAMP_LENGTH = 16
+# Single values. In Lua, times and durations are microseconds, and `None` is no field.
 
 
 def to_microseconds(value: datetime | timedelta) -> int:

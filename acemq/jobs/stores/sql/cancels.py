@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import check_not_built_in, storable
 from acemq.jobs.stores.sagas import SAGA_HEADER, has_begun
+from acemq.jobs.stores.sql import dead, reading
 from acemq.jobs.stores.sql.audit import audit_row, write_audit
 from acemq.jobs.stores.sql.duplicates import put_off_ends
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
@@ -19,7 +20,6 @@ from acemq.jobs.stores.sql.rows import PENDING, RUNNING, Row, Values, to_headers
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.waits import find_jobs
 from acemq.jobs.values import Actor, CancelResult, DeadReason, FencedId, Requeue
-lazy from acemq.jobs.stores.sql import dead, reading  # Both import the fetch, which imports this module.
 
 
 def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:

@@ -1,4 +1,4 @@
-"""The changes that operators make. Each call leaves an audit record in the same transaction."""
+"""The controls of queues, jobs and tasks. Each call of an operator leaves an audit record in the same transaction."""
 
 from collections.abc import Sequence
 
@@ -8,21 +8,23 @@ from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.rules import check_cap, check_revision, describe_edit, storable
 from acemq.jobs.stores.sql.audit import write_audit
-from acemq.jobs.stores.sql.fetching import CLOSED, OPEN, to_pending
 from acemq.jobs.stores.sql.group_rates import QueueGroup, reset_rate
 from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.inserting import ensure_subqueues
 from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
 from acemq.jobs.stores.sql.reading import BREAKER_COLUMNS, records, to_breaker
 from acemq.jobs.stores.sql.rows import (
+    CLOSED,
     DELAYED,
     FETCHED,
+    OPEN,
     PENDING,
     SUSPENDED,
     Row,
     Values,
     maybe_microseconds,
     to_microseconds,
+    to_pending,
     to_time,
 )
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -152,7 +154,7 @@ def edit_row(tx: JobTransaction, row: Row, edit: JobEdit, actor: Actor, action: 
     return {**changes, "revision": row["revision"] + 1}
 
 
-# The circuit breakers of tasks, which all workers share.
+# Circuit breakers of tasks, which all workers share
 
 
 def report(tx: JobTransaction, reports: Sequence[BreakerReport]) -> list[BreakerState]:

@@ -36,6 +36,9 @@ CALL_SECONDS = 30.0
 """Time limit of one transaction. It ends a wait for a lock, and a wait on a single silent connection."""
 _ABORT_SECONDS = 0.1
 
+MIN_PACKET_BYTES = 4 * 2**20
+"""An edited job has two payloads, and a statement may send each byte as two."""
+
 
 class JobDatabase:
     def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> None:
@@ -198,11 +201,7 @@ def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
     return SqliteFile(url, durability)
 
 
-# Refuses a database in which a job could be stored and its end could not.
-
-
-MIN_PACKET_BYTES = 4 * 2**20
-"""An edited job has two payloads, and a statement may send each byte as two."""
+# Checks that refuse a database in which a job could be stored and its end could not
 
 
 def check_file(url: sa.URL) -> None:

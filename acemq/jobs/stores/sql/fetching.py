@@ -22,6 +22,7 @@ from acemq.jobs.stores.sql.groups import SUBQUEUE_KEY, TURNS, UNGROUPED, select_
 from acemq.jobs.stores.sql.rates import queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
+    OPEN,
     PENDING,
     RUNNING,
     Row,
@@ -29,6 +30,7 @@ from acemq.jobs.stores.sql.rows import (
     maybe_time,
     to_fetched,
     to_microseconds,
+    to_pending,
     to_time,
 )
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
@@ -39,10 +41,6 @@ from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest
 
 SUBQUEUES_PER_STATEMENT = 100
 _SIZE_STEP = 20
-
-# A circuit breaker has one of these states.
-CLOSED = 0
-OPEN = 1
 
 
 _FETCHED_COLUMNS = (
@@ -382,8 +380,3 @@ def release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:
     if right:
         tx.change(sa.update(j).where(tx.by_id(j, sorted(job.id for job in right))).values(to_pending()))
     return [job in right for job in jobs]
-
-
-def to_pending() -> dict[str, Any]:
-    """Return the columns of a job that belongs to no worker any more."""
-    return {"state": PENDING, "worker": None, "fetch_id": None, "lease_until": None}

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from acemq._drivers.sql.ddl import stable_hash
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq.jobs.stores.sql.groups import holds_key, throttles_key, turn_of
 from acemq.jobs.stores.sql.rows import Values, to_microseconds
 from acemq.jobs.stores.sql.tables import JobTables

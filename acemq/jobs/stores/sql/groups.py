@@ -12,7 +12,7 @@ from typing import Any, cast
 
 import sqlalchemy as sa
 
-from acemq._drivers.sql.ddl import stable_hash
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq.jobs.stores.sql.rows import PENDING, Row, Values, to_headers, to_time
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks, clock_of

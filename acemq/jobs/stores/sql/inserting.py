@@ -31,6 +31,9 @@ from acemq.jobs.values import Dedupe, Inserted, NewJob, Until
 type _Key = tuple[str, str]
 """A task, and one of its dedupe keys."""
 
+_REPLACED = ("payload", "content_type", "headers", "due_at", "eligible_since", "scheduled_for", "waiting")
+_NOT_FETCHED = dict.fromkeys(("worker", "fetch_id", "lease_until"))
+
 
 def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
     changes_jobs = tx.is_callers and any(job.dedupe is not None and job.dedupe.replace for job in jobs)
@@ -209,11 +212,7 @@ def _by_key(rows: Sequence[Row]) -> dict[_Key, str]:
     return {(row["task"], row["dedupe_key"]): row["job_id"] for row in rows}
 
 
-# Gives a waiting job the call and the due time of a new job with its dedupe key.
-
-
-_REPLACED = ("payload", "content_type", "headers", "due_at", "eligible_since", "scheduled_for", "waiting")
-_NOT_FETCHED = dict.fromkeys(("worker", "fetch_id", "lease_until"))
+# Debounce: a waiting job gets the call and the due time of a new job with its dedupe key
 
 
 def keyed_jobs(jobs: Sequence[NewJob], stored: Set[str]) -> list[NewJob]:

@@ -10,8 +10,9 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.commits import CommitNotifier
-from acemq._drivers.sql.ddl import stable_hash
-from acemq._drivers.sql.notifications import UNSENT, NotifyLater, PostgresListener, notify_later_on, notifying
+from acemq._drivers.sql.install_lock import stable_hash
+from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_on, notifying
 from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
 from acemq._util.aio import end_task
 from acemq.core.clock import SYSTEM, Clock

@@ -1,4 +1,4 @@
-"""The calls of a job store in a database that read, and those of schedules and operators."""
+"""The calls of a job store in a database that need only a transaction: reads, schedules and the acts of operators."""
 
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
@@ -49,7 +49,7 @@ class StepRunner(Protocol):
 
 
 class SqlOperatorCalls[AnyRunner: StepRunner]:
-    """They need only a transaction, so they also run on the connection of a web request."""
+    """The calls of operators. They need only a transaction, so they also run on the connection of a web request."""
 
     _runner: AnyRunner
 
@@ -200,7 +200,7 @@ class SqlOperatorCalls[AnyRunner: StepRunner]:
         await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))
 
 
-# The calls of a job store in a database, made in the transaction of their caller.
+# Calls in the transaction of their caller
 
 
 class Join(Protocol):
@@ -226,7 +226,10 @@ class _JoinedSteps:
 
 
 class JoinedStore(SqlOperatorCalls[_JoinedSteps]):
-    """Its calls never suspend. A list of jobs needs a dedupe key, or it changes the settings of the planner."""
+    """The calls of a store, made in the transaction of their caller. They never suspend.
+
+    A list of jobs needs a dedupe key, or it changes the settings of the planner.
+    """
 
     def __init__(self, dialect: str, join: Join) -> None:
         self._runner = _JoinedSteps(dialect, join)

@@ -1,4 +1,11 @@
-"""Fetches jobs on PostgreSQL in one statement, by the rules at the top of `postgresql_statements.py`."""
+"""Fetches jobs on PostgreSQL in one statement, by the rules at the top of `postgresql_statements.py`.
+
+Bookmarks and floors tell a fetch where to begin in the index of pending jobs. While any transaction keeps an old
+snapshot, that index keeps the entries of finished jobs. A fetch skips them, and with them a job that becomes pending
+among them. That waits for the next look: a job that is committed late for `BOOKMARK_SECONDS` at most, and one that was
+released or whose queue was resumed for `LONGEST_PAUSE_SECONDS`. `acemq/_drivers/sql/looks.py` explains looks and
+floors.
+"""
 
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -335,12 +342,7 @@ def _permit(permit: StartPermit | None, with_group_rate: frozenset[str]) -> tupl
     return to_array(limits), valid_until(permit), to_microseconds(permit.lease)
 
 
-# Tells the fast fetch on PostgreSQL where to begin in the index of pending jobs.
-#
-# While any transaction keeps an old snapshot, that index keeps the entries of finished jobs. A fetch skips them, and
-# with them a job that becomes pending among them. That waits for the next look: a job that is committed late for
-# `BOOKMARK_SECONDS` at most, and one that was released or whose queue was resumed for `LONGEST_PAUSE_SECONDS`.
-# `acemq/_drivers/sql/looks.py` explains looks and floors.
+# Bookmarks and floors
 
 
 BOOKMARK_SECONDS = 1.0

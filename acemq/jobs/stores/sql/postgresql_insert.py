@@ -15,7 +15,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects.postgresql.base import PGDialect
 
 from acemq._drivers.sql.compiled import execute_compiled
-from acemq._drivers.sql.notifications import UNSENT, NotifyLater, notify_later_on, notifying
+from acemq._drivers.sql.notifying import UNSENT, NotifyLater, notify_later_on, notifying
 from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.inserting import insert_and_wake, key_row
 from acemq.jobs.stores.sql.postgresql_statements import HAS_TURN, NAMED_NOW, WAIT_BRIEFLY, table_names

@@ -10,11 +10,11 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT
 from acemq.jobs.stores.sagas import as_read
-from acemq.jobs.stores.sql.fetching import CLOSED
 from acemq.jobs.stores.sql.groups import group_of
 from acemq.jobs.stores.sql.rates import rate_holds
 from acemq.jobs.stores.sql.results import to_result
 from acemq.jobs.stores.sql.rows import (
+    CLOSED,
     DELAY_VIEWS,
     LOCKED,
     PENDING,

@@ -1,4 +1,4 @@
-"""Deletes what is older than the retention."""
+"""Deletes what a store no longer needs: rows that are older than the retention, and unused sub-queues."""
 
 from collections.abc import AsyncGenerator, Iterator, Sequence
 from datetime import timedelta
@@ -28,6 +28,12 @@ from acemq.jobs.values.schedules import NODE_KEPT, Scope
 
 MAX_DETAILS_PER_TRANSACTION = 5_000
 """Steps, attempts and waits of deleted jobs, each. A transaction that exceeds its time limit would delete nothing."""
+
+REPAIR_INTERVAL = 60 * MINUTE
+MARKED_ROW_KEPT = 24 * 60 * MINUTE
+
+_KEY = ("queue", "task", "node", "rank_key")
+type _Key = tuple[str, str, str, int]
 
 
 def keep(tx: JobTransaction, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
@@ -149,10 +155,9 @@ def _delete(tx: JobTransaction, table: sa.Table, where: sa.ColumnElement[bool], 
     return len(rows)
 
 
-# The operations of `acemq.jobs.stores.cancelled` in a database.
-
-
 class SqlCancelledJobs:
+    """The operations of `acemq.jobs.stores.cancelled` in a database."""
+
     def __init__(self, runner: Runner, kept: timedelta, now: int) -> None:
         self._runner = runner
         self._until = now - to_microseconds(kept)
@@ -164,7 +169,8 @@ class SqlCancelledJobs:
             last = rows[-1]
 
     def _page(self, tx: JobTransaction, after: Row | None) -> Sequence[Row]:
-        d, q = tx.tables.dead.c, tx.tables.queues.c
+        d = tx.tables.dead.c
+        q = tx.tables.queues.c
         old = sa.select(d.id, d.dead_at).where(
             d.reason == DeadReason.CANCELLED.value,  # A compensated saga is stored with this reason.
             d.dead_at <= self._until,
@@ -179,7 +185,9 @@ class SqlCancelledJobs:
         return await self._runner.read(partial(self._followers, ids=ids))
 
     def _followers(self, tx: JobTransaction, ids: Sequence[str]) -> list[Follower]:
-        d, w, q = tx.tables.dead, tx.tables.waits, tx.tables.queues
+        d = tx.tables.dead
+        w = tx.tables.waits
+        q = tx.tables.queues
         waiting = w.join(d, d.c.id == w.c.job_id).outerjoin(q, q.c.name == d.c.queue)
         found = sa.select(d.c.id, w.c.parent, d.c.reason, d.c.dead_at, q.c.keep_dead).select_from(waiting)
         return [
@@ -202,19 +210,6 @@ class SqlCancelledJobs:
         return len(chosen)
 
 
-# Deletes the rows of sub-queues without jobs, and restores those that are missing.
-#
-# A row can be missing after a partial restore. Its jobs are not fetched until this hourly pass has restored it.
-#
-# An enqueue does not lock the row that it finds, and may commit much later. So an unused row is first only marked, with
-# the negative time as its `nonce`. Fetches still read a marked row, but an enqueue adds a new one.
-
-
-REPAIR_INTERVAL = 60 * MINUTE
-MARKED_ROW_KEPT = 24 * 60 * MINUTE
-
-_KEY = ("queue", "task", "node", "rank_key")
-type _Key = tuple[str, str, str, int]
 _key_of = itemgetter(*_KEY)
 
 
@@ -224,6 +219,13 @@ def in_use(tx: JobTransaction) -> set[_Key]:
 
 
 def repair(tx: JobTransaction, used: set[_Key]) -> None:
+    """Delete the rows of sub-queues without jobs, and restore those that are missing.
+
+    A row can be missing after a partial restore. Its jobs are not fetched until this hourly pass has restored it.
+
+    An enqueue does not lock the row that it finds, and may commit much later. So an unused row is first only marked,
+    with the negative time as its `nonce`. Fetches still read a marked row, but an enqueue adds a new one.
+    """
     t = tx.tables.subqueue_rows
     rows = tx.all(sa.select(t).order_by(*t.primary_key))
     ensure_subqueues(tx, used)

@@ -45,6 +45,10 @@ UNTIL_DONE = 0
 UNTIL_STARTED = 1
 FOR_A_TIME = 2
 
+# A circuit breaker has one of these states.
+CLOSED = 0
+OPEN = 1
+
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _FAR_FUTURE = datetime(9999, 1, 1, tzinfo=UTC)
@@ -229,3 +233,8 @@ def _quoted(item: str | int) -> str:
     text = _plain_text(item) if isinstance(item, str) else str(item)
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'
+
+
+def to_pending() -> dict[str, Any]:
+    """Return the columns of a job that belongs to no worker any more."""
+    return {"state": PENDING, "worker": None, "fetch_id": None, "lease_until": None}

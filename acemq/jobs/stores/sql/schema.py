@@ -1,4 +1,4 @@
-"""Creates and checks the tables."""
+"""The tables of a job store as a database has them: how they are found, checked and created."""
 
 from uuid import uuid4
 
@@ -6,18 +6,10 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._drivers.sql.ddl import (
-    OTHER_SCHEMA_ADVICE,
-    compiled,
-    create_schema,
-    creating,
-    creating_schema,
-    install_lock,
-    lock_of,
-    script,
-)
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, compiled, create_schema, creating, creating_schema, script
 from acemq._drivers.sql.dialects import DIALECTS, find_dialect
 from acemq._drivers.sql.home_schema import HomeSchema
+from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.upgrades import NEEDS_UPGRADE, find_parts, is_added, upgrade
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables, shared_tables
@@ -142,7 +134,7 @@ def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -
             table.create(connection)
 
 
-# The statements that create the tables, as text for an administrator.
+# Statements as text for an administrator
 
 
 def job_tables_sql(database: str, *, prefix: str = "acemq_", schema: str | None = None) -> str:
@@ -155,10 +147,9 @@ def job_tables_sql(database: str, *, prefix: str = "acemq_", schema: str | None 
     return script([*creating_schema(schema, database), *creating(tables.all, database, if_not_exists=False), version])
 
 
-# Knows the schema of a store's tables, which their statements name.
-
-
 class TableLayout:
+    """Knows the schema of a store's tables, which their statements name."""
+
     def __init__(self, given: JobTables, engine: AsyncEngine | sa.Engine | None = None) -> None:
         self.given = given
         """The tables by the names that the program has given."""

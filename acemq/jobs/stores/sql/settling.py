@@ -198,11 +198,11 @@ def _runs(tx: JobTransaction, job: FencedId) -> bool:
     return tx.first(sa.select(j.c.id).where(is_run)) is not None
 
 
-# Ends one plain job on PostgreSQL in one statement of the caller's transaction, as under `once`.
-
-
 def finish_plain_job(tx: JobTransaction, done: Succeed) -> bool:
-    """`False`: nothing was written, and the general statements have to decide."""
+    """End one plain job on PostgreSQL in one statement of the caller's transaction, as under `once`.
+
+    `False`: nothing was written, and the general statements have to decide.
+    """
     if tx.dialect != "postgresql" or done.completed or done.duplicate_of or done.note or done.progress:
         return False
     values = {

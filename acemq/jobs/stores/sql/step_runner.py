@@ -1,4 +1,4 @@
-"""Opens the database of a job store, and runs its steps."""
+"""Runs the steps of a job store on its database, which it opens."""
 
 from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import contextmanager
@@ -33,6 +33,15 @@ from acemq.jobs.stores.sql.schema import TableLayout, create_advice
 from acemq.jobs.stores.sql.tables import shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.stores.sql.turns import Turns
+
+_TEXTS = {
+    ErrorKind.TRANSIENT: "the database is busy with another transaction",
+    ErrorKind.INTERRUPTED: "the database has interrupted a statement",
+    ErrorKind.LOST: "the database does not respond",
+    ErrorKind.READ_ONLY: "the database is read-only, perhaps since a failover",
+    ErrorKind.DENIED: "the database denies access",
+    ErrorKind.DATABASE: "there is no such database",
+}
 
 
 class Runner:
@@ -314,17 +323,7 @@ class CallerCheck:
                 raise
 
 
-# Translates errors of a driver. They leave the store only from a transaction of the caller.
-
-
-_TEXTS = {
-    ErrorKind.TRANSIENT: "the database is busy with another transaction",
-    ErrorKind.INTERRUPTED: "the database has interrupted a statement",
-    ErrorKind.LOST: "the database does not respond",
-    ErrorKind.READ_ONLY: "the database is read-only, perhaps since a failover",
-    ErrorKind.DENIED: "the database denies access",
-    ErrorKind.DATABASE: "there is no such database",
-}
+# Errors of a driver. They leave the store only from a transaction of the caller.
 
 
 def kind_of(dialect: str, error: BaseException) -> ErrorKind:

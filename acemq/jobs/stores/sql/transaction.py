@@ -28,6 +28,12 @@ _BY_PRIMARY_KEY = "FORCE INDEX (PRIMARY)"
 _NUMBERS = postgresql.ARRAY(sa.BigInteger(), dimensions=1)
 _TEXTS = postgresql.ARRAY(sa.Text(), dimensions=1)
 
+_MAX_CHARACTERS = 500_000
+"""Most characters of the values in one statement. The server may limit it to 4 MiB."""
+
+_SWITCH = "innodb_snapshot_isolation"
+"""This setting is on by default from MariaDB 11.6.2. The server then rolls back a transaction that locks such a row."""
+
 
 class JobTransaction:
     """Runs statements on a connection that is in a transaction. Whoever began that ends it."""
@@ -42,7 +48,8 @@ class JobTransaction:
         has_own_settings: bool = False,
     ) -> None:
         """`now`: the time, unless that of the database counts. `has_own_settings`: see `frozen.OWN_SETTINGS`."""
-        self.connection, self.tables = connection, tables
+        self.connection = connection
+        self.tables = tables
         self.dialect = connection.dialect.name
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
@@ -267,16 +274,6 @@ def chunks[T](items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[li
         yield chunk
 
 
-# Changes many rows by their key in one statement, on MySQL and MariaDB.
-#
-# Their drivers send an UPDATE or a DELETE once for each row. With a list of keys instead, the server may read the whole
-# table, and wait for locked rows that are not in the list. A join in a fixed order touches only the rows that it names.
-
-
-_MAX_CHARACTERS = 500_000
-"""Most characters of the values in one statement. The server may limit it to 4 MiB."""
-
-
 def change_rows(
     connection: sa.Connection,
     table: sa.Table,
@@ -284,7 +281,14 @@ def change_rows(
     changed: Collection[str],
     where: Sequence[sa.ColumnElement[bool]],
 ) -> None:
-    """Set the columns `changed`; the other values of a row find it. Without such columns, delete the rows."""
+    """Change many rows by their key in one statement, on MySQL and MariaDB.
+
+    Their drivers send an UPDATE or a DELETE once for each row. With a list of keys instead, the server may read the
+    whole table, and wait for locked rows that are not in the list. A join in a fixed order touches only the rows that
+    it names.
+
+    It sets the columns `changed`; the other values of a row find it. Without such columns, it deletes the rows.
+    """
     names = list(rows[0])
     preparer = connection.dialect.identifier_preparer
     target = preparer.format_table(table)
@@ -311,16 +315,12 @@ def _parts(rows: Sequence[Row]) -> Iterator[Sequence[Row]]:
             size = 0
 
 
-# Lets a caller's transaction on MariaDB write a job that another one has changed since its snapshot.
-
-
-_SWITCH = "innodb_snapshot_isolation"
-"""This setting is on by default from MariaDB 11.6.2. The server then rolls back a transaction that locks such a row."""
-
-
 @contextmanager
 def latest_rows(connection: sa.Connection) -> Generator[None]:
-    """Within the block, statements that lock see the latest rows, as on MySQL. The caller's own keep the check."""
+    """Let a caller's transaction on MariaDB write a job that another one has changed since its snapshot.
+
+    Within the block, statements that lock see the latest rows, as on MySQL. The caller's own keep the check.
+    """
     if not _checks_snapshots(connection):
         yield
         return

@@ -53,6 +53,12 @@ type Lane = tuple[str, int, str | frozenset[str]]
 """The owner of a cursor: a queue and `rank_key`, with one task that has a limit, or with all tasks of a worker."""
 by_age = itemgetter("due_at", "created_at", "id")
 
+MAX_PASSED_WITHOUT_PAUSE = 100
+PAUSE_PER_PASSED_MICROSECONDS = 200
+MAX_BUSY_GROUPS = 100
+MAX_GROUPS_PER_STATEMENT = 4_000
+_MIN_GROUPS_PER_STATEMENT = 16
+
 
 class Turns:
     """The turns that the fetches of one process remember."""
@@ -186,7 +192,10 @@ def _select_turns(tables: JobTables, is_one_group: bool, skips: bool, has_costs:
     skipped = sa.bindparam("skipped", type_=sa.BigInteger, expanding=True)
     if is_one_group:
         key["turn"] = sa.bindparam("low")
-    found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"], *[c.headers] * has_costs)
+    columns = [c.turn, c.due_at, c.created_at, c.id]
+    if has_costs:
+        columns.append(c.headers)
+    found = select_in(tables, "turns", key, *columns)
     if skips and tables.dialect in MYSQL:
         found = found.where(c.turn.not_in(skipped))
     elif skips:
@@ -198,19 +207,6 @@ def _select_turns(tables: JobTables, is_one_group: bool, skips: bool, has_costs:
     return found.where(c.due_at <= sa.bindparam("now")).limit(sa.bindparam("most", type_=sa.Integer))
 
 
-# Takes a fetch past the groups that are held, and keeps it within the rates of the others.
-#
-# A walk past thousands of held groups is slow. So after a long one, the process pauses its walks, and meanwhile asks
-# only for the groups that have given it jobs.
-
-
-MAX_PASSED_WITHOUT_PAUSE = 100
-PAUSE_PER_PASSED_MICROSECONDS = 200
-MAX_BUSY_GROUPS = 100
-MAX_GROUPS_PER_STATEMENT = 4_000
-_MIN_GROUPS_PER_STATEMENT = 16
-
-
 class WalkPause(msgspec.Struct):
     """What a process remembers of its walks through one queue."""
 
@@ -220,10 +216,19 @@ class WalkPause(msgspec.Struct):
 
 
 class HeldGroups:
-    """The groups of one queue, as one fetch finds them."""
+    """The groups of one queue, as one fetch finds them.
+
+    The fetch passes the groups that are held, and keeps within the rates of the others.
+
+    A walk past thousands of held groups is slow. So after a long one, the process pauses its walks, and meanwhile asks
+    only for the groups that have given it jobs.
+    """
 
     def __init__(self, tx: JobTransaction, queue: str, pause: WalkPause, wanted: int) -> None:
-        self._tx, self._queue, self._pause, self._wanted = tx, queue, pause, wanted
+        self._tx = tx
+        self._queue = queue
+        self._pause = pause
+        self._wanted = wanted
         self.is_paused = pause.until > tx.now
         self._ends: dict[int, int] = {}
         """The end of the hold of each group that the fetch has passed."""
@@ -284,7 +289,10 @@ class HeldGroups:
             pause.until = self._tx.read_time() + len(self._ends) * PAUSE_PER_PASSED_MICROSECONDS
         earlier = [turn for turn in pause.busy if turn not in self._served and turn not in self._empty]
         pause.busy = [*earlier, *self._served][-MAX_BUSY_GROUPS:]
-        return min((*self._ends.values(), *([pause.until] if self.is_paused else [])), default=None)
+        times = list(self._ends.values())
+        if self.is_paused:
+            times.append(pause.until)
+        return min(times, default=None)
 
 
 @lru_cache(maxsize=8)
