@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 
 import acemq
 from acemq import DbOutboxStore, Topology
-from acemq._drivers.sql.notifications import notify_later_on
+from acemq._drivers.sql.notifying import notify_later_on
 from acemq._drivers.sql.statements import TableNames
 from acemq.jobs import JobContext, Jobs
 from acemq.transports.memory import MemoryBroker

@@ -13,7 +13,7 @@ import acemq
 from acemq import DbIdempotencyStore, RetryPolicy, Topology
 from acemq._drivers import sockets
 from acemq._drivers.sql.database import drop_idle, run_transaction
-from acemq._drivers.sql.watch import connections, thread
+from acemq._drivers.sql.watch import connections, inspector, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
 from acemq.jobs import Jobs
 from tests.drivers.watched import DRIVERS, become_worker, is_lost, on, pooler_before, proxied, rounds, run, sync
@@ -60,7 +60,7 @@ async def kernel_tick():
 
 def block(engine):
     ticks = watch_of(sync(engine)).inspector
-    end = ticks.now + 6 * thread.ROUND_TICKS
+    end = ticks.now + 6 * inspector.ROUND_TICKS
     while ticks.now < end:
         time.sleep(0.01)
 
@@ -226,7 +226,7 @@ async def test_a_server_that_answers_is_not_silent_although_a_stuck_probe_cannot
             await strand_probe(url, engine, proxy, line)
             proxy.refuse()
             proxy.delay(0.01)
-            monkeypatch.setattr(thread, "SILENCE_TICKS", 25)
+            monkeypatch.setattr(inspector, "SILENCE_TICKS", 25)
             await keep_busy(engine, busy)
 
 
@@ -446,7 +446,7 @@ async def test_transactions_that_fill_a_pooler_are_not_ended(url, postgres_url, 
             proxy.lead_to(line.port)
             if new_logins == "wait for the pool":
                 line.swallow("to_client")
-            monkeypatch.setattr(thread, "SILENCE_TICKS", 15)
+            monkeypatch.setattr(inspector, "SILENCE_TICKS", 15)
 
             async def update(connection):
                 await connection.exec_driver_sql("UPDATE account SET cents = 3")
@@ -461,7 +461,7 @@ async def test_transactions_that_fill_a_pooler_are_not_ended(url, postgres_url, 
 
 @pytest.fixture
 def short_pool_wait(monkeypatch):
-    monkeypatch.setattr(thread, "POOL_WAIT_TICKS", 20)
+    monkeypatch.setattr(inspector, "POOL_WAIT_TICKS", 20)
 
 
 @on("pgbouncer")

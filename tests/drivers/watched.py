@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import DbIdempotencyStore
 from acemq._drivers.sql.database import drop_idle, run_transaction
-from acemq._drivers.sql.watch import statements, thread
+from acemq._drivers.sql.watch import inspector, statements, thread
 from acemq._drivers.sql.watch.engines import note_worker, watch_of
 from tests.support.pooler import pooler_of
 from tests.support.proxy import Proxy
@@ -28,7 +28,7 @@ def on(*drivers):
 def short_ticks(monkeypatch):
     monkeypatch.setattr(thread, "TICK_SECONDS", 0.1)
     monkeypatch.setattr(thread, "MAX_STORE_CALL_SECONDS", 300)
-    monkeypatch.setattr(thread, "SILENCE_TICKS", 300)
+    monkeypatch.setattr(inspector, "SILENCE_TICKS", 300)
     monkeypatch.setattr(statements, "HEARTBEAT_SECONDS", 2)
 
 
@@ -80,7 +80,7 @@ async def run(engine, statement="SELECT 1"):
 
 async def rounds(engine, count):
     ticks = watch_of(sync(engine)).inspector
-    end = ticks.now + count * thread.ROUND_TICKS
+    end = ticks.now + count * inspector.ROUND_TICKS
     await until(lambda: ticks.now >= end)
 
 

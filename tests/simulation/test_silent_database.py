@@ -13,9 +13,9 @@ from math import inf
 import pytest
 
 from acemq._drivers.sql.watch.connections import QuietPeriod
+from acemq._drivers.sql.watch.inspector import Inspector
 from acemq._drivers.sql.watch.probe import Survey
 from acemq._drivers.sql.watch.statements import HEARTBEAT_SECONDS
-from acemq._drivers.sql.watch.thread import Inspector
 from tests.simulation.bad_day_stage import Stage, broken_bounds
 from tests.simulation.memory.connection import connect
 from tests.support.bad_day import BadDay, ledger_of

@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import MetaData, create_engine, text
 
 from acemq import ConfigurationError, DbIdempotencyStore, DbJobStore, DbOutboxStore, SchemaMissingError, TopologyError
-from acemq._drivers.sql import ddl
+from acemq._drivers.sql import install_lock
 from acemq.transports.sql.schema import tables
 from tests.services import MariaDB
 from tests.stores.places import Sql, engine_for
@@ -230,7 +230,7 @@ def test_tables_are_in_the_engine_that_has_transactions(dialect: str) -> None:
 
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
 async def test_who_waits_for_another_that_makes_the_tables_says_so(place: Sql, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ddl, "WAIT_SECONDS", 0)
+    monkeypatch.setattr(install_lock, "WAIT_SECONDS", 0)
     table = "t" * 48
     lock = {"name": f"acemq.{table}"}
     async with place.engine.connect() as other:
@@ -242,8 +242,8 @@ async def test_who_waits_for_another_that_makes_the_tables_says_so(place: Sql, m
 
 
 def test_the_lock_of_a_long_name_fits_on_mysql() -> None:
-    assert ddl.lock_of("acemq_outbox")[1] == "acemq.acemq_outbox"
-    assert len(ddl.lock_of("s" * 48 + "." + "t" * 48)[1]) <= 64
+    assert install_lock.lock_of("acemq_outbox")[1] == "acemq.acemq_outbox"
+    assert len(install_lock.lock_of("s" * 48 + "." + "t" * 48)[1]) <= 64
 
 
 @pytest.mark.full

@@ -31,12 +31,24 @@ from .errors import ReplyLost, error_code
 from .scripts import LuaScript
 from .server import LossGuard, RedisFacts, check_primary, read_info, refuse_eviction
 
+log = logging.getLogger("acemq.redis")
+
 MAX_REDIRECTS = 20
 MAX_IDLE_CONNECTIONS = 16
 REFRESH_SECONDS = 0.5
 """While a node of a cluster is down, the others are asked this often for its successor."""
 MIGRATION_PAUSE_SECONDS = 0.05
 """Pause while the keys of a script are on two nodes, because their slot is moving."""
+
+ASK_NEXT_SECONDS = 0.5
+"""A sentinel or node that is silent for this long may be frozen, so the next one is asked, too."""
+SENTINEL_PAUSE_SECONDS = (1.0, 5.0)
+"""First and longest pause before listening to the next sentinel."""
+REFUSED_PAUSE_SECONDS = 30.0
+"""Pause after a sentinel has refused the subscription."""
+
+type Shards = dict[int, list[RedisNode]]
+"""The primary and its replicas, by the first slot of their range."""
 
 
 class RedisClient:
@@ -70,7 +82,8 @@ class RedisClient:
         """
         check_private_names()
         self.address = address
-        self._allow_eviction, self._has_expiring_data = allow_eviction, has_expiring_data
+        self._allow_eviction = allow_eviction
+        self._has_expiring_data = has_expiring_data
         self._loss_guard = loss_guard or LossGuard(is_loss_allowed=True)
         self._check = check
         self._on_lost = on_lost
@@ -238,23 +251,9 @@ class RedisClient:
         return task.result()
 
 
-# Finds the primary of a key: the server of the URL, the one that sentinels name, or a node of a cluster.
-
-
-log = logging.getLogger("acemq.redis")
-
-ASK_NEXT_SECONDS = 0.5
-"""A sentinel or node that is silent for this long may be frozen, so the next one is asked, too."""
-SENTINEL_PAUSE_SECONDS = (1.0, 5.0)
-"""First and longest pause before listening to the next sentinel."""
-REFUSED_PAUSE_SECONDS = 30.0
-"""Pause after a sentinel has refused the subscription."""
-
-type Shards = dict[int, list[RedisNode]]
-"""The primary and its replicas, by the first slot of their range."""
-
-
 class RedisPrimaries:
+    """Finds the primary of a key: the server of the URL, the one that sentinels name, or a node of a cluster."""
+
     def __init__(self, address: RedisAddress, connector: RedisConnector) -> None:
         self._address = address
         self._connector = connector

@@ -1,4 +1,4 @@
-"""One connection that many tasks use at once."""
+"""One connection that many tasks use at once. No other module uses a private name of redis-py."""
 
 import asyncio
 import ssl
@@ -196,7 +196,7 @@ class RedisConnection:
             self._timer = self._loop.call_later(_CHECK_SECONDS, self._check_progress)
 
 
-# The connection of redis-py. No other module uses a private name of redis-py.
+# The connection of redis-py
 
 
 def check_private_names() -> None:

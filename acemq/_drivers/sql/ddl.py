@@ -1,8 +1,6 @@
-"""Creates tables, or gives their statements as text to an administrator."""
+"""The statements that create tables, also as text for an administrator."""
 
-from collections.abc import Generator, Iterable
-from contextlib import contextmanager
-from hashlib import blake2b
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import sqlalchemy as sa
@@ -12,9 +10,6 @@ from sqlalchemy.schema import CreateIndex, CreateSchema, CreateTable, Executable
 from acemq._util.extras import check_extra
 
 from .dialects import find_dialect
-
-# The statements that create tables, also as text for an administrator.
-
 
 # Each store and the transport import this module. The guards do not, as a program may use any SQLAlchemy by itself.
 check_extra("sql", "SQL storage")
@@ -72,43 +67,3 @@ def create_schema(connection: sa.Connection, schema: str | None) -> None:
     """Create a missing schema. It looks first, because IF NOT EXISTS needs the right to create one."""
     if schema and not sa.inspect(connection).has_schema(schema):
         connection.execute(CreateSchema(schema))
-
-
-# Lets one process at a time create tables. IF NOT EXISTS looks first and creates second, so two would both create.
-
-
-WAIT_SECONDS = 30
-"""How long MySQL and MariaDB wait for another process."""
-
-
-def stable_hash(*parts: str) -> int:
-    """Return a signed 64-bit hash of a name, the same in every process; for advisory locks and channels."""
-    return int.from_bytes(blake2b("\0".join(parts).encode(), digest_size=8).digest(), "big", signed=True)
-
-
-def lock_of(table: str) -> tuple[int, str]:
-    """Return the key and the name of the lock for a table."""
-    name = f"acemq.{table}"
-    return stable_hash("create", table), name if len(name) <= 64 else f"acemq.{stable_hash(table)}"
-
-
-@contextmanager
-def install_lock(connection: sa.Connection, key: int, name: str) -> Generator[None]:
-    """Wait until no other process has the lock, and keep it.
-
-    PostgreSQL knows it by the key, and ends it with the transaction. MySQL and MariaDB know it by the name of 64
-    characters at most. On SQLite, a transaction that began with BEGIN IMMEDIATE is the lock. Raises `TimeoutError`.
-    """
-    kind = find_dialect(connection.dialect.name).kind
-    if kind == "postgresql":
-        connection.execute(sa.text("SELECT pg_advisory_xact_lock(:key)"), {"key": key})
-    if kind != "mysql":
-        yield
-        return
-    lock = {"name": name, "wait": WAIT_SECONDS}
-    if connection.execute(sa.text("SELECT GET_LOCK(:name, :wait)"), lock).scalar() != 1:
-        raise TimeoutError(f"another process has had the lock {name!r} for {WAIT_SECONDS} s, to create tables")
-    try:
-        yield
-    finally:
-        connection.execute(sa.text("SELECT RELEASE_LOCK(:name)"), lock)

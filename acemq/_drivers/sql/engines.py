@@ -1,4 +1,4 @@
-"""Makes the engines with which acemq connects to a database, and logs their connections in."""
+"""The engines with which acemq connects to a database, including their logins."""
 
 import copy
 import logging
@@ -45,7 +45,8 @@ class Login:
     """Opens connections to a server with the options of its URL, `tls=` and `credentials=`."""
 
     def __init__(self, address: Address, tls: Tls | None, credentials: CredentialsSource | None) -> None:
-        self._address, self._tls = address, tls
+        self._address = address
+        self._tls = tls
         if credentials is None or isinstance(credentials, Credentials):
             self._source = None
         else:
@@ -228,7 +229,7 @@ def connecting() -> Generator[None]:
         raise ConnectionError(f"no connection could be opened: {reason}") from None
 
 
-# A pool of acemq's own, with the settings of a program's engine.
+# A pool of acemq's own, with the settings of a program's engine
 
 
 @overload

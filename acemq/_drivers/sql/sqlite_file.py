@@ -1,4 +1,9 @@
-"""A connection to a SQLite file that other processes use too, and the thread that keeps it open."""
+"""Keeps a SQLite file open that other processes use too.
+
+The files of acemq are closed during a fork. SQLite notes its locks for the whole process. A child would inherit the
+notes without the locks, also for its own new connections. It could then wait for ever, or write to a log that the
+parent has deleted. Where a connection cannot be closed, the child refuses the file.
+"""
 
 import asyncio
 import logging
@@ -27,6 +32,9 @@ type Durability = Literal["power", "process"]
 
 BUSY_SECONDS = 5.0
 """How long SQLite waits for another connection to end its transaction."""
+
+_CLOSE_SECONDS = 10.0
+"""Longest wait for the transactions of other threads. One may first wait 5 s for another process."""
 
 
 class SqliteFile:
@@ -89,7 +97,8 @@ class FileThread:
     """
 
     def __init__(self, name: str, open_file: Callable[[], SqliteFile]) -> None:
-        self._name, self._open_file = name, open_file
+        self._name = name
+        self._open_file = open_file
         self._thread: SingleThreadExecutor | None = None
         self._kept: _KeptFile
         """A thread may outlast `close`, so its successor gets a new one."""
@@ -102,7 +111,8 @@ class FileThread:
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._kept.call, work, reopen)
 
     async def close(self, within: float) -> None:
-        thread, self._thread = self._thread, None
+        thread = self._thread
+        self._thread = None
         if thread is not None:
             # The last process that closes the file moves the write-ahead log into it, so that it can be copied.
             closed = asyncio.wrap_future(thread.submit(self._kept.close))
@@ -139,11 +149,13 @@ class _KeptFile:
 
     def close_idle(self) -> None:
         if self._file is not None and not self._is_in_use:
-            file, self._file = self._file, None
+            file = self._file
+            self._file = None
             file.close()
 
     def disown(self) -> bool:
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is not None:
             never_finalize(file)
         return file is not None
@@ -161,15 +173,7 @@ def _retry_while_locked[T](call: Callable[[], T]) -> T:
             time.sleep(0.01)
 
 
-# Keeps the SQLite files of acemq closed during a fork.
-#
-# SQLite notes its locks for the whole process. A child would inherit the notes without the locks, also for its own new
-# connections. It could then wait for ever, or write to a log that the parent has deleted. Where a connection cannot be
-# closed, the child refuses the file.
-
-
-_CLOSE_SECONDS = 10.0
-"""Longest wait for the transactions of other threads. One may first wait 5 s for another process."""
+# Forks
 
 
 class FileHolder(Protocol):

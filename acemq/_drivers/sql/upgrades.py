@@ -1,7 +1,7 @@
 """Adds the columns and indexes of a newer version to tables that other processes are using.
 
 A change of a table waits for the open transactions on it, and all later statements wait behind the change. So each try
-waits only as long as `upgrade_waits` allows, and then pauses. Each statement commits by itself, and the next is chosen
+waits only as long as `UpgradeWaits` allows, and then pauses. Each statement commits by itself, and the next is chosen
 from what the database has then. So an upgrade can be killed and repeated, and several can run at once.
 
     database     column                      index
@@ -48,6 +48,50 @@ _MAX_RACES = 5
 _CANCELLED = "57014"
 _IS_ADDED = "acemq_is_added"
 
+_IN_MYSQL = """SELECT table_name, {}, table_schema, table_schema FROM information_schema.{}
+    WHERE table_name IN :names AND {{}}"""
+
+_IN_SCHEMA: dict[DatabaseKind, str] = {
+    "sqlite": "",
+    "mysql": "table_schema = COALESCE(:schema, DATABASE())",
+    "postgresql": "COALESCE(nspname = :schema, pg_table_is_visible(t.oid))",
+}
+_IN_ANY_SCHEMA = "relkind IN ('r', 'p') AND has_table_privilege(t.oid, 'INSERT')"
+
+_OTHER_SESSION = sa.text("""
+SELECT pid, pid IN (SELECT pid FROM pg_stat_progress_create_index) FROM pg_locks JOIN pg_stat_activity USING (pid)
+WHERE database = datid AND datname = current_database() AND relation = to_regclass(:table)
+  AND mode = 'ShareUpdateExclusiveLock' AND usesysid IS NOT NULL ORDER BY granted DESC, pid""")
+"""Autovacuum has no user, and gives way."""
+_IS_INVALID = sa.text("""
+SELECT CAST(CAST(indexrelid AS regclass) AS text) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+WHERE indrelid = to_regclass(:table) AND relname = :index AND NOT indisvalid""")
+
+SHORT_WAIT_SECONDS = 1
+LONGEST_WAIT_SECONDS = 30
+MAX_LONG_WAITS = 3
+"""Long waits that may fail. Without a limit, still slower handlers would stop the service again and again."""
+_MAX_NAMED_SESSIONS = 3
+_LACKS_PROCESS_PRIVILEGE = "1227"
+_REPEAT = "repeat `acemq tables create`"
+
+# Autovacuum has no user, and gives way. A prepared transaction has no process.
+_IN_POSTGRESQL = sa.text("""
+SELECT virtualtransaction, CASE WHEN pid IS NULL THEN 'a prepared transaction' ELSE concat(
+  'process ', pid, ' of role ', quote_ident(usename), ' (' || nullif(application_name, '') || ')') END
+FROM pg_locks LEFT JOIN pg_stat_activity USING (pid)
+WHERE granted AND (pid IS NULL OR pid <> pg_backend_pid() AND usename IS NOT NULL) AND (
+  relation = to_regclass(:table) AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+  OR :with_snapshots AND datname = current_database() AND backend_xmin IS NOT NULL)
+ORDER BY age(backend_xmin) DESC NULLS LAST, xact_start""")
+# A transaction that has only read has no id of its own. MySQL refuses a user only if it reads the first table.
+_HOLDERS_IN_MYSQL = sa.text("""
+SELECT concat(id, ' ', trx_started), concat('connection ', id, ' of user ', user),
+  coalesce(db = coalesce(:schema, DATABASE()), true)
+FROM information_schema.innodb_trx STRAIGHT_JOIN information_schema.processlist ON id = trx_mysql_thread_id
+WHERE id <> CONNECTION_ID() ORDER BY trx_started""")
+_STATEMENT_TIMEOUT = sa.text("SELECT CAST(setting AS integer) FROM pg_settings WHERE name = 'statement_timeout'")
+
 
 def added_column(name: str, kind: sa.types.TypeEngine[Any]) -> sa.Column[Any]:
     """Return a column that the first version of its table lacks. The last release leaves it empty."""
@@ -72,8 +116,6 @@ class TablePart(NamedTuple):
     schema: str
 
 
-_IN_MYSQL = """SELECT table_name, {}, table_schema, table_schema FROM information_schema.{}
-    WHERE table_name IN :names AND {{}}"""
 _PARTS: dict[DatabaseKind, list[str]] = {
     "sqlite": [
         """SELECT tbl_name, coalesce(c.name, t.name), '', ''
@@ -88,12 +130,6 @@ _PARTS: dict[DatabaseKind, list[str]] = {
         ) part WHERE relname IN :names AND {}"""
     ],
 }
-_IN_SCHEMA: dict[DatabaseKind, str] = {
-    "sqlite": "",
-    "mysql": "table_schema = COALESCE(:schema, DATABASE())",
-    "postgresql": "COALESCE(nspname = :schema, pg_table_is_visible(t.oid))",
-}
-_IN_ANY_SCHEMA = "relkind IN ('r', 'p') AND has_table_privilege(t.oid, 'INSERT')"
 
 
 def find_parts(connection: sa.Connection, names: Collection[str], schema: str | None) -> list[TablePart]:
@@ -209,16 +245,6 @@ class _OtherSession(NamedTuple):
     builds_index: bool
 
 
-_OTHER_SESSION = sa.text("""
-SELECT pid, pid IN (SELECT pid FROM pg_stat_progress_create_index) FROM pg_locks JOIN pg_stat_activity USING (pid)
-WHERE database = datid AND datname = current_database() AND relation = to_regclass(:table)
-  AND mode = 'ShareUpdateExclusiveLock' AND usesysid IS NOT NULL ORDER BY granted DESC, pid""")
-"""Autovacuum has no user, and gives way."""
-_IS_INVALID = sa.text("""
-SELECT CAST(CAST(indexrelid AS regclass) AS text) FROM pg_index JOIN pg_class i ON i.oid = indexrelid
-WHERE indrelid = to_regclass(:table) AND relname = :index AND NOT indisvalid""")
-
-
 def _next_change(connection: sa.Connection, table: sa.Table) -> _Change | _OtherSession | None:
     name = connection.dialect.identifier_preparer.format_table(table)
     is_postgresql = _kind_of(connection) == "postgresql"
@@ -306,40 +332,14 @@ def _error_kind(connection: sa.Connection, error: Exception) -> ErrorKind:
     return find_dialect(connection.dialect.name).error_kind(error)
 
 
-# Finds the transactions that an upgrade of a table waits for, and decides how long a change may wait for them.
-#
-# All later statements wait behind a change. Beside a backup, it must therefore give up soon. But beside handlers that
-# overlap, it only gets the table if it waits for the slowest of them. The two differ in that handlers come and go.
-
-
-SHORT_WAIT_SECONDS = 1
-LONGEST_WAIT_SECONDS = 30
-MAX_LONG_WAITS = 3
-"""Long waits that may fail. Without a limit, still slower handlers would stop the service again and again."""
-_MAX_NAMED_SESSIONS = 3
-_LACKS_PROCESS_PRIVILEGE = "1227"
-_REPEAT = "repeat `acemq tables create`"
-
-# Autovacuum has no user, and gives way. A prepared transaction has no process.
-_IN_POSTGRESQL = sa.text("""
-SELECT virtualtransaction, CASE WHEN pid IS NULL THEN 'a prepared transaction' ELSE concat(
-  'process ', pid, ' of role ', quote_ident(usename), ' (' || nullif(application_name, '') || ')') END
-FROM pg_locks LEFT JOIN pg_stat_activity USING (pid)
-WHERE granted AND (pid IS NULL OR pid <> pg_backend_pid() AND usename IS NOT NULL) AND (
-  relation = to_regclass(:table) AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-  OR :with_snapshots AND datname = current_database() AND backend_xmin IS NOT NULL)
-ORDER BY age(backend_xmin) DESC NULLS LAST, xact_start""")
-# A transaction that has only read has no id of its own. MySQL refuses a user only if it reads the first table.
-_HOLDERS_IN_MYSQL = sa.text("""
-SELECT concat(id, ' ', trx_started), concat('connection ', id, ' of user ', user),
-  coalesce(db = coalesce(:schema, DATABASE()), true)
-FROM information_schema.innodb_trx STRAIGHT_JOIN information_schema.processlist ON id = trx_mysql_thread_id
-WHERE id <> CONNECTION_ID() ORDER BY trx_started""")
-_STATEMENT_TIMEOUT = sa.text("SELECT CAST(setting AS integer) FROM pg_settings WHERE name = 'statement_timeout'")
-
-
 class UpgradeWaits:
-    """The waits of one table's upgrade. `transaction` returns a short transaction on the connection."""
+    """Decides how long a change of one table may wait for the transactions that use it.
+
+    `transaction` returns a short transaction on the connection.
+
+    All later statements wait behind a change. Beside a backup, it must therefore give up soon. But beside handlers that
+    overlap, it only gets the table if it waits for the slowest of them. The two differ in that handlers come and go.
+    """
 
     def __init__(
         self, connection: sa.Connection, table: sa.Table, transaction: Callable[[], AbstractContextManager[object]]

@@ -14,7 +14,7 @@ from sqlalchemy.exc import DBAPIError
 from acemq._drivers.sql.borrowed_connection import borrow
 from acemq._drivers.sql.compiled import pyformat_text
 from acemq._drivers.sql.dialects import ErrorKind
-from acemq._drivers.sql.notifications import notify_later_in_django
+from acemq._drivers.sql.notifying import notify_later_in_django
 from acemq._drivers.sql.upgrades import upgrade
 from acemq._util.write_watches import note_write
 from acemq.contrib.django.address import VENDORS, driver_connection

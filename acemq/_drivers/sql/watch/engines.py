@@ -35,6 +35,11 @@ _making = threading.Lock()
 _probing: ContextVar[Probe | None] = ContextVar("acemq probe", default=None)
 """The probe that is logging in. It uses the dialect of the engine, too."""
 
+_NO_ANSWER = "the database has not answered this login"
+_GRACE_TURNS = 50
+_TURN_SECONDS = 0.02
+"""A login may have waited for a blocked event loop, so it gets another second in which that loop runs."""
+
 
 def watch_of(engine: sa.Engine) -> EngineWatch | None:
     """Return the watch of an engine, which the first call makes. A file and a borrowed connection have none.
@@ -254,12 +259,6 @@ def _autocommitting(connection: Any) -> Generator[None]:
 
 
 # Logins that a watch can give up. A frozen server accepts connections, and some drivers then wait without end.
-
-
-_NO_ANSWER = "the database has not answered this login"
-_GRACE_TURNS = 50
-_TURN_SECONDS = 0.02
-"""A login may have waited for a blocked event loop, so it gets another second in which that loop runs."""
 
 
 async def log_in_on_loop(connect: Callable[[], Any], pending: set[PendingLogin], now: int) -> Any:

@@ -9,7 +9,7 @@ from django.db import connection
 from acemq import App, RetryPolicy, Topology
 from acemq._drivers import sockets
 from acemq._drivers.django import watches
-from acemq._drivers.sql.watch import connections, thread
+from acemq._drivers.sql.watch import connections, inspector, thread
 from tests.support.proxy import Proxy
 from tests.support.waiting import until
 
@@ -27,7 +27,7 @@ def charge(cents: int):
 
 def pause():
     ticks = watches["default"].inspector
-    end = ticks.now + 6 * thread.ROUND_TICKS
+    end = ticks.now + 6 * inspector.ROUND_TICKS
     while ticks.now < end:
         time.sleep(0.01)
 
@@ -64,7 +64,7 @@ async def stall(database):
 
 def main():
     thread.TICK_SECONDS = 0.1
-    thread.MAX_STORE_CALL_SECONDS = thread.SILENCE_TICKS = 300
+    thread.MAX_STORE_CALL_SECONDS = inspector.SILENCE_TICKS = 300
     connections.traffic_of = traffic_of
     asyncio.run(stall(connection.settings_dict))
     print("rows:", Booking.objects.count())
