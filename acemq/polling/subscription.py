@@ -2,16 +2,14 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Protocol
 
 from acemq._util.aio import Pauses
 from acemq.core.clock import SYSTEM
 from acemq.core.reasons import failure_text
-from acemq.core.transport import Delivery, Phase, Sink, SubscriptionPhase, TimedOut, TransportState
-from acemq.errors import ClosedError
-from acemq.transports.base.life_cycle import LifeCycle
+from acemq.core.transport import Delivery, Sink, SubscriptionPhase
 from acemq.transports.base.subscription import PolledSubscription
 
 log = logging.getLogger("acemq.polling")
@@ -90,59 +88,3 @@ class PollingSubscription(PolledSubscription):
         if self._error is None and not self._is_stopped:
             log.warning("%s: fetching from %r failed: %s; tried again", self._transport.endpoint, self.queue, why)
             self._enter_phase(SubscriptionPhase.RECOVERING, why)
-
-
-# The life cycle of a polling transport. It connects once for each opening, and does not reconnect.
-
-
-class PollingParts:
-    """One opening of a polling transport. It calls `close` only if `connect` has succeeded."""
-
-    def __init__(self, connect: Callable[[], Awaitable[None]], close: Callable[[float], Awaitable[None]]) -> None:
-        self._connect, self._close = connect, close
-        self.loop = asyncio.get_running_loop()
-        self.is_connected = False
-
-    async def open(self, within: float, /) -> None:
-        await self._connect()
-        self.is_connected = True
-
-    async def close(self, grace: float, /) -> None:
-        if self.is_connected:
-            await self._close(grace)
-
-    async def abandon(self) -> None:
-        await self.close(0)
-
-
-class PollingLifeCycle(LifeCycle[PollingParts]):
-    def __init__(self, transport: DeliverySource, close: Callable[[float], Awaitable[None]]) -> None:
-        super().__init__(f"the transport of {transport.endpoint}", SYSTEM, None, log)
-        self._transport = transport
-        self._close_transport = close
-        self._generation = 0
-
-    @property
-    def state(self) -> TransportState:
-        endpoint = self._transport.endpoint
-        return TransportState(phase=self._phase, since=self._since, endpoint=endpoint, generation=self._generation)
-
-    async def open(self, *, within: timedelta) -> None:
-        await super().open(within=within)
-        if self._is_open:
-            self._generation += 1
-            self._enter_phase(Phase.CONNECTED)
-
-    def check_open(self) -> None:
-        if not self._require_open().is_connected:
-            raise ClosedError(f"{self._name} is not open yet")
-
-    def check_loop(self) -> None:
-        if self._parts is not None:
-            self._check_loop(self._parts)
-
-    def _make_parts(self) -> PollingParts:
-        return PollingParts(self._transport.connect, self._close_transport)
-
-    def _not_reached(self, parts: PollingParts, seconds: float) -> TimedOut:
-        return TimedOut(f"{self._transport.endpoint}: no connection within {seconds:g} s")

@@ -10,6 +10,7 @@ from weakref import WeakSet
 
 from acemq._util.aio import Pauses, TaskSet, shielded
 from acemq.core.clock import SYSTEM
+from acemq.core.optional_parts import Unbinding
 from acemq.core.reasons import failure_text
 from acemq.core.topology import Binding, Finding, Topology, check_drift, without, without_binding
 from acemq.core.transport import (
@@ -31,12 +32,12 @@ from acemq.core.transport import (
     Sink,
     TimedOut,
     TransportState,
-    Unbinding,
     Unroutable,
     Verb,
 )
 from acemq.errors import AcemqError, CapabilityError
-from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingLifeCycle, PollingSubscription
+from acemq.polling.life_cycle import PollingLifeCycle
+from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
 from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare, with_dead_letter_queues
 
 log = logging.getLogger("acemq.polling")
@@ -71,7 +72,8 @@ class PollingTransport(ABC):
 
     def __init__(self, capabilities: Capabilities, *, endpoint: str) -> None:
         """`endpoint`: address of the broker for logs and errors, without secrets."""
-        self.capabilities, self.endpoint = capabilities, endpoint
+        self.capabilities = capabilities
+        self.endpoint = endpoint
         # A member and not a base class, so that none of its attributes collides with those of a subclass.
         self.__life_cycle = PollingLifeCycle(self, self._close)
         self.__last_read = Topology()
@@ -427,7 +429,7 @@ class PollingTransport(ABC):
         raise kind(f"{self.endpoint}: {failure_text(error)}") from error
 
 
-# Compares and extends a declared `Topology`, and finds the queues that a message goes to.
+# Questions to the declared topology
 
 
 def unchanged(now: Topology) -> Topology:

@@ -18,10 +18,16 @@ from typing import Any
 from acemq._util.aio.forks import never_finalize
 from acemq._util.aio.greenlets import block_real_thread
 
-# Lets event loops in background threads finish their work when the program ends.
-
-
 _POLL_SECONDS = 1.0
+
+
+_EXIT_WAIT_SECONDS = 2.0
+"""For all threads together. A login takes a second to give up."""
+PROGRAM_HAS_ENDED = threading.Event()
+_busy: dict[threading.Event, Callable[[], None]] = {}
+
+
+# When the main thread ends, event loops in background threads finish their work
 
 
 def before_pools_close(call: Callable[[], None]) -> None:
@@ -38,13 +44,7 @@ def finish_in_loops(calls: Iterable[tuple[Coroutine[Any, Any, object], asyncio.A
             wait([outcome], _POLL_SECONDS)
 
 
-# Brings daemon threads to a safe place after the last `atexit` function.
-
-
-_EXIT_WAIT_SECONDS = 2.0
-"""For all threads together. A login takes a second to give up."""
-PROGRAM_HAS_ENDED = threading.Event()
-_busy: dict[threading.Event, Callable[[], None]] = {}
+# After the last `atexit` function, daemon threads stop in a safe place
 
 
 def is_in_last_finalizer() -> bool:

@@ -294,11 +294,11 @@ class LoopThread:
                 await asyncio.sleep(_STOP_CHECK_SECONDS)
 
 
-# A thread that waits for a coroutine in another thread, and meanwhile makes the calls that only it can make.
-
-
 class WaitingThread:
-    """Serves one coroutine, which hands it calls such as those on the thread's database connection."""
+    """A thread that waits for a coroutine in another thread, and meanwhile makes the calls that only it can make.
+
+    It serves one coroutine, which hands it calls such as those on the thread's database connection.
+    """
 
     def __init__(self) -> None:
         self._calls: asyncio.Queue[tuple[Callable[[], object], Future[Any]]] = asyncio.Queue()
@@ -330,10 +330,9 @@ class WaitingThread:
                     _answer(*portal.call(self._calls.get))
             return portal.call(lambda: task)
         finally:
+            # If the wait was interrupted, no call gets an answer.
             with suppress(RuntimeError):  # The loop is closed.
-                task.get_loop().call_soon_threadsafe(
-                    task.cancel
-                )  # If the wait was interrupted, no call gets an answer.
+                task.get_loop().call_soon_threadsafe(task.cancel)
 
     async def call[T](self, work: Callable[[], T]) -> T:
         """Make a call in the waiting thread."""

@@ -18,6 +18,15 @@ from acemq._util.aio.daemons import before_pools_close
 log = logging.getLogger("acemq")
 
 
+type _Calls = SimpleQueue[Callable[[], None] | None]
+"""`None` ends all threads of the queue."""
+EXIT_WAIT_SECONDS = 30.0
+"""For all threads together, after the drain of their consumers."""
+_RETRY_SECONDS = 1.0
+"""Pause between two tries to start a thread on a machine that has reached its limit."""
+_MAIN_THREAD_HAS_ENDED = threading.Event()
+
+
 def run_in_own_thread[R](call: Callable[[], R], name: str) -> Future[R]:
     """Call the function in a new daemon thread, for which the end of the program does not wait.
 
@@ -98,21 +107,14 @@ def call_for_future[R](call: Callable[[], R]) -> R:
         raise RuntimeError(f"{type(error).__name__} raised in a thread: {error}") from error
 
 
-# The threads of plain handlers. With Python's own pool, one that never returns would keep the program from ending.
-
-
-type _Calls = SimpleQueue[Callable[[], None] | None]
-"""`None` ends all threads of the queue."""
-
-EXIT_WAIT_SECONDS = 30.0
-"""For all threads together, after the drain of their consumers."""
-_RETRY_SECONDS = 1.0
-"""Pause between two tries to start a thread on a machine that has reached its limit."""
-_MAIN_THREAD_HAS_ENDED = threading.Event()
+# The threads of plain handlers
 
 
 class ThreadPool:
-    """Runs plain functions in threads, at most `most` at once. Belongs to one event loop."""
+    """Runs plain functions in threads, at most `most` at once. Belongs to one event loop.
+
+    With Python's own pool, a handler that never returns would keep the program from ending.
+    """
 
     def __init__(self, most: int, name: str) -> None:
         self._name = name
@@ -216,7 +218,7 @@ def _end_all_threads() -> None:
 before_pools_close(_end_all_threads)
 
 
-# The scope around each run of a handler, task or step, such as the database connections of a framework.
+# The scope around each run
 
 
 class ThreadScope(Protocol):
@@ -224,7 +226,10 @@ class ThreadScope(Protocol):
 
 
 class RunScope:
-    """The scopes of this process. `import acemq` sets them."""
+    """The scope around each run of a handler, task or step, such as the database connections of a framework.
+
+    The process has one, which `import acemq` sets.
+    """
 
     def __init__(self) -> None:
         self.in_thread: ThreadScope = call
