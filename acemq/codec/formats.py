@@ -1,7 +1,7 @@
 """Formats of a body: JSON, MessagePack, text and bytes, and the protocols that any codec implements."""
 
 from codecs import BOM_UTF8
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, Protocol, runtime_checkable
 lazy from json import detect_encoding
 
@@ -81,6 +81,19 @@ class WrappingCodec(Protocol):
 
 UNREADABLE = (ValueError, TypeError, RecursionError)
 """Exceptions for bodies that cannot be decoded: ValueErrors of msgspec, pydantic and UTF-8, TypeErrors of attrs."""
+
+
+class Cipher(Protocol):
+    """A codec that encrypts, as acemq uses it for headers and hashes of its own. `EncryptedCodec` is one."""
+
+    @property
+    def without_io(self) -> Codec | None:
+        """The codec of the plain body, if it needs no store or registry."""
+        ...
+
+    def seal(self, plaintext: bytes, /) -> bytes: ...
+    def open(self, body: bytes, /) -> bytes: ...
+    def acemq_hashes(self, data: bytes, /) -> Iterator[bytes]: ...
 
 
 class JsonCodec:

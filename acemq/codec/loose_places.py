@@ -1,6 +1,7 @@
-"""Records where a loose annotation, such as `dict[str, Any]`, reads numbers, bytes or keys as text, and restores them.
+"""Keeps the types of numbers, bytes and keys where a loose annotation, such as `dict[str, Any]`, reads them as text.
 
-Times, UUIDs and tuples keep their JSON form as values, because programs expect that.
+The places of such values are recorded, and the values are restored from them. Times, UUIDs and tuples keep their JSON
+form as values, because programs expect that.
 """
 
 import copy
@@ -80,7 +81,8 @@ def _places(given: Any, decoded: Any, way: Place, *, is_shared: bool) -> Iterato
         for index, pair in enumerate(zip(given, decoded, strict=False)):
             yield from _places(*pair, (*way, None if is_one_place else index), is_shared=is_shared)
     elif _has_fields(given) and _has_fields(decoded):
-        sent, arrived = field_values(given), field_values(decoded)
+        sent = field_values(given)
+        arrived = field_values(decoded)
         yield from ((*way, name) for name in _readers_for([*sent], [*arrived], _KEY_READERS))
         in_order = sent.values() if len(sent) == len(arrived) else [None] * len(arrived)
         for (key, item), beside in zip(arrived.items(), in_order, strict=True):
@@ -191,7 +193,7 @@ def candidates_in(kind: Any, name: str) -> list[Candidate]:
     return [each for member in declared_in(kind).get(name, ()) for each in candidates_of(member)]
 
 
-# Turns what a codec refuses in a loose place of a result into text, which `loose_places` brings back.
+# Values that a codec refuses: written as text, and restored like the others
 
 
 def with_texts(value: Any, declared: list[Candidate]) -> Any:

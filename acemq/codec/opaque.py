@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from acemq.codec.claim_check import INLINE, STORED
-from acemq.codec.encryption import MAGIC, EncryptedCodec
-from acemq.codec.formats import ENCRYPTED, media_type
+from acemq.codec.encryption import MAGIC
+from acemq.codec.formats import ENCRYPTED, Cipher, media_type
 from acemq.core.claims.claim_fingerprints import KeyKind, body_hash, note_of, plain_notes, queue_note
 from acemq.core.claims.identity import is_same_content
 from acemq.core.marks import without_marks
@@ -31,7 +31,7 @@ def is_same_payload(one: bytes, other: bytes) -> bool:
     return is_same_content(one.removeprefix(INLINE), other.removeprefix(INLINE))
 
 
-def plain_hashes(body: bytes, ciphers: Sequence[EncryptedCodec]) -> Iterator[bytes]:
+def plain_hashes(body: bytes, ciphers: Sequence[Cipher]) -> Iterator[bytes]:
     """See `PlainHashes`. The hash of an encrypted body is keyed, or a reader of the claims could test guesses at it."""
     inner = body.removeprefix(INLINE)
     if (plain := _decrypted(inner, ciphers) if is_opaque(body) else inner) is None:
@@ -45,7 +45,7 @@ def plain_hashes(body: bytes, ciphers: Sequence[EncryptedCodec]) -> Iterator[byt
     yield body_hash(INLINE + plain)
 
 
-def _decrypted(body: bytes, ciphers: Sequence[EncryptedCodec]) -> bytes | None:
+def _decrypted(body: bytes, ciphers: Sequence[Cipher]) -> bytes | None:
     for cipher in ciphers:
         try:
             return cipher.open(body)

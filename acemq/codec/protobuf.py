@@ -1,4 +1,8 @@
-"""Protocol Buffers, with the classes that `protoc` generates."""
+"""Protocol Buffers, with the classes that `protoc` generates.
+
+Confluent's serializers name the class of a record by the place of its message in the `.proto` file. `(1, 0)` is the
+first message within the second message of the file. Enums and services are not counted.
+"""
 
 import logging
 import re
@@ -20,6 +24,11 @@ from acemq.errors import ConfigurationError, DecodeError, EncodeError, MissingEx
 log = logging.getLogger("acemq")
 
 _READ = (None, "application/x-protobuf", "application/protobuf", "application/vnd.google.protobuf")
+
+
+type Place = tuple[int, ...]
+_MAX_DEPTH = 64
+_TOKEN = re.compile(r"""//[^\n]*|/\*.*?(?:\*/|\Z)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|[\w.]+|\S""", re.DOTALL)
 
 
 class ProtobufCodec:
@@ -162,15 +171,7 @@ def _refusal(text: str) -> DecodeError:
     return DecodeError(text, content_type=ProtobufCodec.content_type)
 
 
-# The place of a message in its `.proto` file, by which Confluent's serializers name the class of a record.
-#
-# `(1, 0)` is the first message within the second message of the file. Enums and services are not counted.
-
-
-type Place = tuple[int, ...]
-
-_MAX_DEPTH = 64
-_TOKEN = re.compile(r"""//[^\n]*|/\*.*?(?:\*/|\Z)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|[\w.]+|\S""", re.DOTALL)
+# The place of a message in its `.proto` file
 
 
 def split_place(body: bytes) -> tuple[Place, bytes]:
@@ -259,6 +260,7 @@ def _in_descriptor(encoded: str) -> dict[Place, str]:
 
 def _with_nested(messages: Iterable[Any], outer_place: Place, outer_name: str) -> Iterator[tuple[Place, str]]:
     for number, message in enumerate(messages):
-        place, name = (*outer_place, number), f"{outer_name}.{message.name}".removeprefix(".")
+        place = (*outer_place, number)
+        name = f"{outer_name}.{message.name}".removeprefix(".")
         yield place, name
         yield from _with_nested(message.nested_type, place, name)

@@ -1,4 +1,4 @@
-"""The port to a schema registry (`fixtures/wire/CONTRACT.md`, section 12)."""
+"""The port to a schema registry, with the calls that a codec makes to it (`fixtures/wire/CONTRACT.md`, section 12)."""
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable
@@ -90,9 +90,6 @@ def _check_text(what: str, text: object, least: int, most: int) -> None:
         raise ConfigurationError(f"{what}={text!r:.60} must be text of {least} to {most:,} bytes of UTF-8, without NUL")
 
 
-# The calls of a codec to its schema registry.
-
-
 class RegistryCalls[S]:
     """Fetches the schemas of one kind, each once, and keeps them in the form `S` that the codec needs."""
 
@@ -104,7 +101,9 @@ class RegistryCalls[S]:
         self.registry = registry
         self.known: dict[int, S] = {}
         self._timeout = check_duration("timeout", timeout).total_seconds()
-        self._kind, self._content_type, self._parse = kind, content_type, parse
+        self._kind = kind
+        self._content_type = content_type
+        self._parse = parse
         self._turns: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()
 
     async def fetch(self, id: int) -> S:
