@@ -9,8 +9,8 @@ import msgspec
 
 from acemq.core import headers as h
 from acemq.core.headers import Headers, HeaderValue
+from acemq.core.optional_parts import PARTITION_KEY
 from acemq.core.tombstones import RECORD_HEADER, is_tombstone
-from acemq.core.transport import PARTITION_KEY
 
 KEY = "key"
 """The ordering key of the failed message."""

@@ -1,4 +1,4 @@
-"""The port to a store of idempotency claims, and how a consumer uses one."""
+"""The port to a store of idempotency claims, with the options and requests by which acemq uses one."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -158,7 +158,7 @@ def with_default_lease(given: Idempotency, lease: timedelta) -> Idempotency:
     return msgspec.structs.replace(given, lease=lease) if given.lease is _UNSET_LEASE else given
 
 
-# What acemq asks of a store of claims for one message, and the answer of its own store in a database.
+# The request for one message, and the answers of acemq's own store in a database
 
 
 class Lookup(NamedTuple):

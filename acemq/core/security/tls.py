@@ -15,7 +15,48 @@ from typing import Any, Literal
 
 from acemq.errors import ConfigurationError, SecurityError
 
-# TLS
+_VERSIONS = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
+AUTHORITY_ADVICE = "Name its authority with ?tls_ca_file=… in the URL, or with Tls(ca_file=…)"
+NAME_ADVICE = "Give the name that it has with ?tls_server_name=… in the URL, or with Tls(server_name=…)"
+_WRONG_NAME = (62, 64)
+"""OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH."""
+_WRONG_TIME = (9, 10)
+"""X509_V_ERR_CERT_NOT_YET_VALID and X509_V_ERR_CERT_HAS_EXPIRED."""
+DEVELOPMENT = "acemq development only"
+"""Organisation in development certificates, whose key is public."""
+ALLOW_DEVELOPMENT = "ACEMQ_ALLOW_DEVELOPMENT_CERTIFICATES"
+"""Environment variable that allows development certificates if it is 1."""
+_PEM = re.compile(rb"-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----(.+?)-----END", re.DOTALL)
+_SPELLINGS = {
+    "ca_file": ("ssl_ca_certs", "cacertfile", "cafile"),
+    "cert_file": ("ssl_certfile", "certfile"),
+    "key_file": ("ssl_keyfile", "keyfile"),
+    "key_password": ("ssl_password",),
+    "server_name": ("server_name_indication",),
+    "minimum": ("ssl_min_version",),
+    "verify": ("ssl_cert_reqs", "verify", "no_verify_ssl"),
+    "check_name": ("ssl_check_hostname",),
+}
+"""The keys of redis-py, RabbitMQ and aio-pika for each setting."""
+_FIELDS = ("ca_file", "cert_file", "key_file", "key_password", "server_name", "minimum")
+OWN_TLS_KEYS = tuple(f"tls_{setting}" for setting in (*_FIELDS, "verify"))
+TLS_KEYS = {key: key.removeprefix("tls_") for key in OWN_TLS_KEYS} | {
+    key: setting for setting, keys in _SPELLINGS.items() for key in keys
+}
+"""Each key of a query, and its setting."""
+_SWITCH = {"true": True, "false": False, "1": True, "0": False, "yes": True, "no": False}
+_DEMANDS = {"required": True, "optional": True, "none": False}
+"""For a client, OpenSSL treats `optional` as `required`."""
+_WORDS: dict[str, Mapping[str, object]] = {
+    "tls_verify": _SWITCH,
+    "tls_minimum": {"1.2": "1.2", "1.3": "1.3"},
+    "ssl_min_version": {"771": "1.2", "772": "1.3"},
+    "ssl_cert_reqs": _DEMANDS | {f"cert_{word}": value for word, value in _DEMANDS.items()},
+    "ssl_check_hostname": _SWITCH,
+    "verify": {"verify_peer": True, "verify_none": False},
+    "no_verify_ssl": {"0": True, "1": False},
+}
+"""The values of the keys that take no free text."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -124,9 +165,6 @@ class Tls:
             raise SecurityError(_why_no_chain(cert_file, self.key_file, error), setting=holder) from error
 
 
-_VERSIONS = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
-
-
 def without_verification(tls: Tls) -> Tls:
     """Return settings that accept any certificate, and still show the client's."""
     unverified = replace(tls, ca_file=None)
@@ -137,14 +175,6 @@ def without_verification(tls: Tls) -> Tls:
 def check_tls(tls: object) -> None:
     if not isinstance(tls, Tls):
         raise ConfigurationError(f"tls= is of type {type(tls).__name__}; it must be a Tls, for example Tls(ca_file=…)")
-
-
-AUTHORITY_ADVICE = "Name its authority with ?tls_ca_file=… in the URL, or with Tls(ca_file=…)"
-NAME_ADVICE = "Give the name that it has with ?tls_server_name=… in the URL, or with Tls(server_name=…)"
-_WRONG_NAME = (62, 64)
-"""OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH."""
-_WRONG_TIME = (9, 10)
-"""X509_V_ERR_CERT_NOT_YET_VALID and X509_V_ERR_CERT_HAS_EXPIRED."""
 
 
 def refused_certificate(endpoint: str, error: ssl.SSLCertVerificationError) -> SecurityError:
@@ -176,7 +206,7 @@ def _why_no_chain(cert_file: str, key_file: str | None, error: OSError | ValueEr
     return f"cert_file={cert_file!r} and key_file={key_file!r} do not hold a certificate and its key that can be read"
 
 
-# The TLS context for a driver, and errors for refused certificates.
+# The context for a driver, and the errors of its handshake
 
 
 def make_tls_context(tls: Tls, endpoint: str) -> ssl.SSLContext:
@@ -245,13 +275,7 @@ def _causes(error: BaseException | None) -> Iterator[BaseException]:
         error = getattr(error, "orig", None) or error.__cause__
 
 
-# Development certificates, whose key is public: acemq refuses them outside of development.
-
-
-DEVELOPMENT = "acemq development only"
-"""Organisation in development certificates, whose key is public."""
-ALLOW_DEVELOPMENT = "ACEMQ_ALLOW_DEVELOPMENT_CERTIFICATES"
-"""Environment variable that allows development certificates if it is 1."""
+# Development certificates, whose key is public: acemq refuses them outside of development
 
 
 def read_file(setting: str, path: str) -> bytes:
@@ -287,9 +311,6 @@ def is_for_development(certificate: bytes) -> bool:
     return any(DEVELOPMENT.encode(encoding) in certificate for encoding in ("utf-8", "utf-16-be", "utf-32-be"))
 
 
-_PEM = re.compile(rb"-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----(.+?)-----END", re.DOTALL)
-
-
 def _certificates(pem: bytes) -> Iterator[bytes]:
     for found in _PEM.finditer(pem):
         try:
@@ -298,40 +319,7 @@ def _certificates(pem: bytes) -> Iterator[bytes]:
             continue
 
 
-# TLS settings in the query of a URL. Every transport and store reads them here.
-
-
-_SPELLINGS = {
-    "ca_file": ("ssl_ca_certs", "cacertfile", "cafile"),
-    "cert_file": ("ssl_certfile", "certfile"),
-    "key_file": ("ssl_keyfile", "keyfile"),
-    "key_password": ("ssl_password",),
-    "server_name": ("server_name_indication",),
-    "minimum": ("ssl_min_version",),
-    "verify": ("ssl_cert_reqs", "verify", "no_verify_ssl"),
-    "check_name": ("ssl_check_hostname",),
-}
-"""The keys of redis-py, RabbitMQ and aio-pika for each setting."""
-_FIELDS = ("ca_file", "cert_file", "key_file", "key_password", "server_name", "minimum")
-OWN_TLS_KEYS = tuple(f"tls_{setting}" for setting in (*_FIELDS, "verify"))
-TLS_KEYS = {key: key.removeprefix("tls_") for key in OWN_TLS_KEYS} | {
-    key: setting for setting, keys in _SPELLINGS.items() for key in keys
-}
-"""Each key of a query, and its setting."""
-
-_SWITCH = {"true": True, "false": False, "1": True, "0": False, "yes": True, "no": False}
-_DEMANDS = {"required": True, "optional": True, "none": False}
-"""For a client, OpenSSL treats `optional` as `required`."""
-_WORDS: dict[str, Mapping[str, object]] = {
-    "tls_verify": _SWITCH,
-    "tls_minimum": {"1.2": "1.2", "1.3": "1.3"},
-    "ssl_min_version": {"771": "1.2", "772": "1.3"},
-    "ssl_cert_reqs": _DEMANDS | {f"cert_{word}": value for word, value in _DEMANDS.items()},
-    "ssl_check_hostname": _SWITCH,
-    "verify": {"verify_peer": True, "verify_none": False},
-    "no_verify_ssl": {"0": True, "1": False},
-}
-"""The values of the keys that take no free text."""
+# Settings in the query of a URL. Every transport and store reads them here.
 
 
 def split_tls(query: Mapping[str, str], *, leave: Collection[str] = ()) -> tuple[Tls | None, dict[str, str]]:

@@ -1,4 +1,4 @@
-"""The topics, groups and rights that a service needs on a broker which another team runs."""
+"""A topology in the terms of a broker with topics: their names, and what a service needs if another team runs it."""
 
 from collections.abc import Mapping
 from typing import Literal
@@ -32,11 +32,11 @@ class Needs(msgspec.Struct, frozen=True, kw_only=True):
     """They suffice once the topics exist."""
 
 
-# The topics and groups that stand for a topology, on a broker that has those.
-
-
 class TopicNames(msgspec.Struct, frozen=True, kw_only=True):
-    """The names that other programs see, by the names of queues and exchanges. An ordered queue has one topic."""
+    """The topics and groups that stand for queues and exchanges, as other programs see them.
+
+    An ordered queue has one topic.
+    """
 
     of_queues: Mapping[str, str]
     of_exchanges: Mapping[str, str]

@@ -30,6 +30,21 @@ _MILLISECOND = timedelta(milliseconds=1)
 NO_NATIVE_ARGUMENTS: NativeArguments = frozendict()
 
 
+_SHOWN_OPTIONS = (
+    "type",
+    "durable",
+    "exclusive",
+    "auto_delete",
+    "dead_letter",
+    "ttl",
+    "max_length",
+    "priorities",
+    "ordered",
+    "lease",
+    "native",
+)
+
+
 class Exchange(msgspec.Struct, frozen=True):
     name: str
     kind: ExchangeKind = "direct"
@@ -217,19 +232,13 @@ def default_type(options: Mapping[str, Any]) -> QueueType:
     return "classic" if private else "quorum"
 
 
-# Writes a queue as the call that describes it, for the advice of an error.
-
-
-_OPTIONS = (
-    *("type", "durable", "exclusive", "auto_delete", "dead_letter", "ttl", "max_length"),
-    *("priorities", "ordered", "lease", "native"),
-)
+# A queue as the call that describes it, for the advice of an error
 
 
 def queue_call(queue: Queue) -> str:
     """Return a text such as `queue("orders", type="classic")`. It leaves out the options that have their defaults."""
     default = Queue(queue.name)
-    options = {name: getattr(queue, name) for name in _OPTIONS if getattr(queue, name) != getattr(default, name)}
+    options = {name: getattr(queue, name) for name in _SHOWN_OPTIONS if getattr(queue, name) != getattr(default, name)}
     arguments = [_literal(queue.name), *(f"{name}={_literal(value)}" for name, value in options.items())]
     return f"queue({', '.join(arguments)})"
 

@@ -15,6 +15,7 @@ from acemq._util.builders import builder
 from acemq._util.checks import check_count, check_option_types, check_switch
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.headers import HeaderValue
+from acemq.core.known_transports import TRANSPORTS
 from acemq.core.topology.names import (
     check_key,
     check_name,
@@ -39,7 +40,6 @@ from acemq.core.topology.objects import (
     make_stream,
 )
 from acemq.core.topology.retry_queues import AT_LEAST_ONCE, retry_queue
-from acemq.core.transport_registry import TRANSPORTS
 from acemq.errors import ConfigurationError, TopologyError
 
 

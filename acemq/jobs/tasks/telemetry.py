@@ -14,9 +14,10 @@ from opentelemetry.trace import Link, Span, SpanKind
 from acemq.core.message import current_message
 from acemq.engine.telemetry import JOB_DEAD, Diagnostic
 from acemq.engine.telemetry.diagnostics import Level, Reporter
+from acemq.engine.telemetry.help_texts import HELP_TEXTS
 from acemq.engine.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
 from acemq.engine.telemetry.logs import CORRELATION
-from acemq.engine.telemetry.meter import HELP_TEXTS, SERIES_CACHE_SIZE, BufferedMeter, Instrument, PerProvider, Record
+from acemq.engine.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, PerProvider, Record
 from acemq.engine.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, span_of_block, within_span
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.tasks.context import CURRENT_JOB

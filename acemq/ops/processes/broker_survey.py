@@ -12,9 +12,10 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
+from acemq.core.optional_parts import FindsUnread, KnowsBindings
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, ordered_queue_of, parked_queue_of
-from acemq.core.transport import FindsUnread, KnowsBindings, QueueUnavailable, TimedOut, TransportError
+from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.health import count_unserved
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError

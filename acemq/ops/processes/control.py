@@ -29,8 +29,9 @@ from acemq.control.messages import (
     plain,
 )
 from acemq.core.clock import Duration, check_duration
+from acemq.core.optional_parts import KnowsBindings
 from acemq.core.topology import check_name
-from acemq.core.transport import ApplyMode, Delivery, KnowsBindings, Nacked, Published, Settlement, Transport, Verb
+from acemq.core.transport import ApplyMode, Delivery, Nacked, Published, Settlement, Transport, Verb
 from acemq.engine.connection import Connection, runtime_of
 from acemq.engine.publishing.public_errors import publish_error
 from acemq.errors import AcemqError

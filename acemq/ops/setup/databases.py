@@ -7,9 +7,10 @@ from pathlib import Path
 lazy from sqlalchemy.exc import DBAPIError
 
 from acemq._util.urls import read_scheme, without_secrets
+from acemq.core.known_transports import TRANSPORTS
 from acemq.core.security import redact_user
 from acemq.core.transport import TransportError
-from acemq.core.transport_registry import TRANSPORTS, is_database
+from acemq.core.transport_registry import is_database
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError
 from acemq.jobs.stores.registry import needing_sql
 lazy from acemq._drivers.sql.errors import advice_for

@@ -12,11 +12,12 @@ import msgspec
 from acemq._util.inspection import implements
 from acemq._util.urls import read_query, without_secrets
 from acemq.core.clock import Duration, check_duration
+from acemq.core.known_transports import TRANSPORTS
+from acemq.core.optional_parts import FindsRisks
 from acemq.core.security import is_loopback
 from acemq.core.security.tls import split_tls
 from acemq.core.topology import Finding, Topology
-from acemq.core.transport import FOREVER, Capabilities, FindsRisks, SchemaMissing, ServerTooOld
-from acemq.core.transport_registry import TRANSPORTS
+from acemq.core.transport import FOREVER, Capabilities, SchemaMissing, ServerTooOld
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.health import Status
 from acemq.errors import (

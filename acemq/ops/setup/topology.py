@@ -1,15 +1,15 @@
 """An operator's work on a topology."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol, runtime_checkable
 
 import msgspec
 
 from acemq._util.inspection import implements
 from acemq.control.messages import private_queue
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import SCHEDULER_TOPOLOGY, Finding, Plan, Topology, dead_letter_topology, merge_latest, union
 from acemq.core.topology.needs import Needs
-from acemq.core.transport import ListsNeeds, Unbinding
 from acemq.engine.connection import Connection, runtime_of
 from acemq.errors import AuthenticationError
 from acemq.jobs.values import Acted, Actor
@@ -18,6 +18,16 @@ from acemq.ops.base.audit import audit_act
 from acemq.ops.messages.queues import consumed_queues
 lazy from acemq.app.parts import Part
 lazy from acemq.jobs import Jobs
+
+
+@runtime_checkable
+class ListsNeeds(Protocol):
+    """Optional part of a transport whose broker has other objects than a topology, for `acemq topology plan`."""
+
+    async def list_needs(self, topology: Topology) -> Needs:
+        """Return what an administrator must create and grant. It changes nothing, and needs no rights."""
+        ...
+
 
 # The plan of a topology, with all that a running service needs on a broker which another team runs.
 

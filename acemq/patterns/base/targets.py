@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from acemq.core import headers as h
 from acemq.core import transport as port
+from acemq.core.optional_parts import PARTITION_KEY
 from acemq.core.topology import Topology
 from acemq.engine.connection import Runtime
 from acemq.errors import AcemqError, AuthenticationError, ConnectionFailedError, PartitionCountError, TopologyError
@@ -77,7 +78,7 @@ class RelayTargets:
         errors: dict[object, AcemqError] = {}
         deadline = asyncio.get_running_loop().time() + within
         if (hash_key := self._runtime.producer.encoder.hash_key) is not None:
-            records = [each if port.PARTITION_KEY in each.headers else self._placed(each, hash_key) for each in records]
+            records = [each if PARTITION_KEY in each.headers else self._placed(each, hash_key) for each in records]
         for record in records:
             target = record.headers.get(h.TARGET)
             if not target or not isinstance(target, str):
@@ -129,13 +130,13 @@ class RelayTargets:
         key_hash = hash_of(record.key, hash_key)
         ordered = _ORDERED.fullmatch(h.text(record.headers.get(h.TARGET)) or "")
         if ordered is None:  # The key may be secret, and its hash chooses the same partition.
-            return replace(record, headers={**record.headers, port.PARTITION_KEY: key_hash})
+            return replace(record, headers={**record.headers, PARTITION_KEY: key_hash})
         name = record.routing_key.rpartition(".")[0]
         if key_hash_in(record.headers, name) != f"{name}:{fnv1a(record.key)}":
             self._warn_of_old_writer(name)
             return record
         count = int(ordered[1])
-        placed = {h.KEY_HASH: f"{name}:{key_hash}", port.PARTITION_KEY: record.key}
+        placed = {h.KEY_HASH: f"{name}:{key_hash}", PARTITION_KEY: record.key}
         headers = {**record.headers, **placed, h.TARGET: ordered_target(count, key_hash)}
         return replace(record, routing_key=queue_of(name, key_hash % count), headers=headers)
 

@@ -16,7 +16,7 @@ from functools import partial
 from acemq._util.aio import TaskSet
 from acemq._util.inspection import implements
 from acemq.core.builds import LONGEST_PAUSE, UNREADABLE_AFTER
-from acemq.core.transport import Claims
+from acemq.core.optional_parts import Claims
 from acemq.engine.connection import HealthPart, Runtime
 from acemq.engine.consuming import Consumer
 from acemq.engine.telemetry import IDEMPOTENCY_FAILED, Diagnostic

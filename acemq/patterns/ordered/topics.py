@@ -13,7 +13,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
-from acemq.core.transport import DividesTopics
+from acemq.core.optional_parts import DividesTopics
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.connection import runtime_of
 lazy from acemq.patterns.ordered.builder import Ordered

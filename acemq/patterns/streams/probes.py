@@ -10,9 +10,9 @@ from contextlib import asynccontextmanager
 from acemq._util.aio import run_to_end
 from acemq._util.inspection import implements
 from acemq.core.headers import STREAM_OFFSET
+from acemq.core.optional_parts import FindsOffsets
 from acemq.core.transport import (
     Delivery,
-    FindsOffsets,
     LostBy,
     NotConnected,
     StreamOffset,

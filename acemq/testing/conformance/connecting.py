@@ -7,7 +7,7 @@ from contextlib import suppress
 from datetime import timedelta
 
 from acemq._util.inspection import implements
-from acemq.core.transport import OpensAtOnce
+from acemq.core.optional_parts import OpensAtOnce
 from acemq.errors import AcemqError
 from acemq.testing.conformance.hooks import Hooks, Impossible
 from acemq.testing.conformance.scenario import scenario

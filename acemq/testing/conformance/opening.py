@@ -9,12 +9,12 @@ from datetime import timedelta
 import pytest
 
 from acemq._util.inspection import implements
+from acemq.core.optional_parts import OpensAtOnce
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     AccessDenied,
     ApplyMode,
     NotConnected,
-    OpensAtOnce,
     Phase,
     Published,
     Settled,

@@ -8,8 +8,9 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, cast
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Binding, ExchangeKind
-from acemq.core.transport import ExchangeMissing, Unbinding
+from acemq.core.transport import ExchangeMissing
 from acemq.errors import TopologyError
 
 from .directory import AwsDirectory, AwsTarget, all_of

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, NamedTuple, cast
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Binding, ExchangeKind
-from acemq.core.transport import Unbinding
 from acemq.errors import CapabilityError, TopologyError
 
 from .capabilities import ILLEGAL_CHARACTER

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     ApplyMode,
@@ -22,7 +23,6 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import CapabilityError
 from acemq.transports.base.life_cycle import LifeCycle

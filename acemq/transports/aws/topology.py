@@ -9,6 +9,7 @@ from typing import cast, get_args
 
 from msgspec.structs import replace
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import (
     Binding,
     Exchange,
@@ -22,7 +23,7 @@ from acemq.core.topology import (
     parked_queue_of,
 )
 from acemq.core.topology.names import ordered_queue_of
-from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, Unbinding
+from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing
 from acemq.errors import CapabilityError, ConfigurationError, TopologyError
 from acemq.transports.base.options import check_lease_length
 from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare

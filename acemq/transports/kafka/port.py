@@ -8,6 +8,7 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from acemq._util.murmur import murmur2
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import SCHEDULE_QUEUE, Binding, Topology
 from acemq.core.topology.needs import Needs, TopicNames
 from acemq.core.transport import (
@@ -25,7 +26,6 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
-    Unbinding,
     Verb,
 )
 from acemq.errors import CapabilityError

@@ -7,9 +7,9 @@ from contextlib import suppress
 import msgspec
 
 from acemq.core.envelope import new_id
+from acemq.core.optional_parts import PARTITION_KEY
 from acemq.core.reasons import no_answer
 from acemq.core.transport import (
-    PARTITION_KEY,
     ROUTED,
     AccessDenied,
     ExchangeMissing,

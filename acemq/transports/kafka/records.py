@@ -23,8 +23,9 @@ from acemq._util.murmur import murmur2
 from acemq.core import headers as h
 from acemq.core.envelope import message_id_in
 from acemq.core.gaps import GAP_CONTENT_TYPE
+from acemq.core.optional_parts import PARTITION_KEY
 from acemq.core.tombstones import RECORD_HEADER
-from acemq.core.transport import PARTITION_KEY, BadHeader, Delivery, MessageRefused, Outgoing
+from acemq.core.transport import BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
 
 ROUTING_KEY = "x-acemq-routing-key"

@@ -4,7 +4,8 @@ from collections.abc import Collection, Container
 
 from acemq._util.aio import end_task, supervise
 from acemq._util.inspection import implements
-from acemq.core.transport import Delivery, KnowsWork, LostBy, Sink, SubscriptionPhase
+from acemq.core.optional_parts import KnowsWork
+from acemq.core.transport import Delivery, LostBy, Sink, SubscriptionPhase
 from acemq.transports.base.subscription import PolledSubscription
 
 from .clients import log

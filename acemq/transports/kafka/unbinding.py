@@ -3,7 +3,7 @@
 import asyncio
 import time
 
-from acemq.core.transport import Unbinding
+from acemq.core.optional_parts import Unbinding
 from acemq.errors import TopologyError
 
 from .entries import BindingEntry, QueueEntry

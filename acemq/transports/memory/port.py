@@ -9,6 +9,7 @@ from weakref import WeakSet
 
 from acemq._util.checks import check_range
 from acemq.core.clock import ClockWait, check_duration, sleep
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Binding, Topology, without, without_binding
 from acemq.core.transport import (
     ApplyMode,
@@ -30,7 +31,6 @@ from acemq.core.transport import (
     TimedOut,
     TransportError,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.options import check_mode, check_subscription

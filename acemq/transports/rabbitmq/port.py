@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from acemq._util.aio import shielded, supervise
 from acemq._util.checks import check_range
 from acemq.core.clock import Clock, check_duration
+from acemq.core.optional_parts import Unbinding
 from acemq.core.retry import Backoff
 from acemq.core.security.exposure import exposure_notes, warn_if_exposed
 from acemq.core.topology import Topology
@@ -40,7 +41,6 @@ from acemq.core.transport import (
     Sink,
     TransportError,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import AcemqError, CapabilityError, ConfigurationError
 from acemq.transports.base.life_cycle import LifeCycle

@@ -7,6 +7,7 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from acemq._drivers.redis import RedisAddress, RedisFacts
+from acemq.core.optional_parts import Unbinding
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.topology import Binding, Topology
 from acemq.core.transport import (
@@ -25,7 +26,6 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import CapabilityError
 from acemq.transports.base.life_cycle import LifeCycle

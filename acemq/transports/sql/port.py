@@ -14,6 +14,7 @@ from acemq._drivers.sql.asyncmy_driver import sendable_bytes
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.aio import Pauses, shielded
 from acemq.core.headers import UNREADABLE_SINCE
+from acemq.core.optional_parts import Unbinding
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.topology import Binding, Topology
 from acemq.core.transport import (
@@ -34,7 +35,6 @@ from acemq.core.transport import (
     Sink,
     TransportError,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.transports.base.events import TimedEvent

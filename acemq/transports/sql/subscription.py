@@ -10,16 +10,8 @@ from acemq._util.aio import shielded
 from acemq._util.inspection import implements
 from acemq.core.builds import HEAD_START, UNREADABLE_AFTER
 from acemq.core.headers import ID, NONE, Headers, from_text
-from acemq.core.transport import (
-    Delivery,
-    FetchesInBatches,
-    LostBy,
-    NotConnected,
-    QueueMissing,
-    Sink,
-    SubscriptionPhase,
-    TransportError,
-)
+from acemq.core.optional_parts import FetchesInBatches
+from acemq.core.transport import Delivery, LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription, LeaseHolder
 
 from .exclusive import ExclusiveLease
