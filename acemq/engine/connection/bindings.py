@@ -3,22 +3,17 @@
 No binding is removed automatically: a newer or older build may need it, and a publisher may fail without it.
 """
 
-import logging
 import shlex
-from collections.abc import Callable, Coroutine, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
 from datetime import timedelta
 from functools import partial
-from typing import Any
 
 from acemq._util.checks import check_switch
 from acemq._util.inspection import implements
-from acemq.core.clock import Clock, Duration, check_duration, sleep
+from acemq.core.clock import Duration, check_duration
+from acemq.core.optional_parts import ListsBindings, Unbinding
 from acemq.core.topology import NOT_COMPARED, Binding, Finding, Topology, check_key, check_name, matches
-from acemq.core.transport import FindsUnread, Kind, ListsBindings, Transport, Unbinding
-from acemq.errors import AcemqError
-
-log = logging.getLogger("acemq")
+from acemq.core.transport import Kind, Transport
 
 UNBIND_TIMEOUT = timedelta(seconds=30)
 
@@ -124,7 +119,9 @@ def _fits_any(bindings: Iterable[Binding], kind: object, key: str) -> bool:
 
 
 def _undeclared_text(binding: Binding) -> str:
-    queue, exchange, key = binding.queue, binding.exchange, binding.key
+    queue = binding.queue
+    exchange = binding.exchange
+    key = binding.key
     return (
         f"queue {queue!r} has a binding to {exchange!r} on {key!r}, which this program does not declare. A "
         "subscription parks those events, and other consumers handle them. A newer build may need the binding. If no "
@@ -147,33 +144,3 @@ def _unwanted_text(queue: str, exchange: str, kind: object, key: str) -> str:
 
 def _command(*arguments: str) -> str:
     return f"acemq topology unbind {shlex.join(arguments)}"
-
-
-# Warns of commands that wait under this service's prefix, while their handler may read under another.
-#
-# Only the queues of commands are checked. Any other queue may be read by a program without acemq, or by a nightly
-# script.
-
-
-CHECK_AFTER_SECONDS = 30.0
-"""A handler that starts at the same time as its sender has joined its group by then."""
-
-
-class UnreadCommands:
-    def __init__(
-        self, transport: Transport, clock: Clock, run_background: Callable[[Coroutine[Any, Any, None], str], object]
-    ) -> None:
-        self._transport, self._clock, self._run_background = transport, clock, run_background
-        self._watched: set[str] = set()
-
-    def watch(self, queue: str) -> None:
-        """Check the queue of a command once, in the background."""
-        if queue not in self._watched and implements(self._transport, FindsUnread):
-            self._watched.add(queue)
-            self._run_background(self._check(self._transport, queue), f"looks for a reader of {queue}")
-
-    async def _check(self, transport: FindsUnread, queue: str) -> None:
-        await sleep(self._clock, CHECK_AFTER_SECONDS)
-        with suppress(AcemqError, TimeoutError):  # A sender may lack the right to see the group.
-            if (text := await transport.why_unread(queue)) is not None:
-                log.warning("%s", text)

@@ -1,33 +1,29 @@
-"""Health of a connection and its parts. They are checked in parallel, within a time limit, and change nothing."""
+"""Health of a connection, part by part. The parts are checked in parallel, within a time limit, and change nothing."""
 
 import asyncio
 import inspect
-import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from datetime import timedelta
 from functools import partial
-from math import inf
-from types import FrameType
 from typing import Any, Literal
-from weakref import WeakValueDictionary
 
 import msgspec
 
-from acemq._util.aio import LoopWatch
 from acemq._util.dicts import drop_oldest
 from acemq._util.durations import duration_text
 from acemq._util.urls import without_secrets
 from acemq.core.clock import Clock
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.transport import Depth, Outgoing, Phase, SubscriptionPhase, TimedOut, Transport, TransportError
+from acemq.engine.connection.blocked_loop import BlockedLoop
 from acemq.engine.connection.stats import DepthCache
 from acemq.engine.consuming.any_consumer import AnyConsumer
 from acemq.engine.consuming.consumer import Consumer
 from acemq.engine.consuming.internal import InternalConsumer
 from acemq.engine.consuming.receiving.subscriber import ConsumerState
 from acemq.engine.consuming.watching.stalls import StallDetector
-from acemq.engine.telemetry import LOOP_BLOCKED, Diagnostic, Reporter, text_of
+from acemq.engine.telemetry import text_of
 from acemq.errors import AcemqError, ConfigurationError
 
 type Status = Literal["up", "degraded", "down"]
@@ -43,6 +39,15 @@ REFUSAL_LIMIT = timedelta(seconds=1)
 _NOWHERE = "acemq.health"
 """Name of a queue that is never declared. Asking for it makes the broker answer and creates nothing."""
 _SEVERITY: dict[Status, int] = {"up": 0, "degraded": 1, "down": 2}
+
+
+_DELAY_PART = "delayed messages"
+NO_SCHEDULER_TEXT = "no scheduler delivers delayed messages"
+MAX_FAILING_DESTINATIONS = 10_000
+_COUNT_SECONDS = 0.5
+"""Longest wait for the depth of the scheduler's queue."""
+FAILURE_SHOWN_SECONDS = 30.0
+"""After this time without a further failure, the message is with another scheduler, which reports or delivers it."""
 
 
 class HealthPart(msgspec.Struct, frozen=True):
@@ -83,8 +88,12 @@ class Checks:
         progress: StallDetector,
         blocked_loop: BlockedLoop,
     ) -> None:
-        self._transport, self._depths, self._clock, self._consumers = transport, depths, clock, consumers
-        self._progress, self._blocked_loop = progress, blocked_loop
+        self._transport = transport
+        self._depths = depths
+        self._clock = clock
+        self._consumers = consumers
+        self._progress = progress
+        self._blocked_loop = blocked_loop
         self._own: dict[str, Check] = {}
         self._servers: dict[str, str] = {}
         self._waiting_since: dict[AnyConsumer, float] = {}
@@ -264,7 +273,7 @@ class Checks:
 
 
 def _is_listed(consumer: AnyConsumer) -> bool:
-    """An `App` opens its scheduler while it runs, and that moment is no trouble."""
+    """Whether a consumer has a part. An `App` opens its scheduler while it runs, and that moment is no trouble."""
     if consumer.state is ConsumerState.STARTING:
         return not isinstance(consumer, InternalConsumer)
     return consumer.state is not ConsumerState.CLOSED
@@ -303,118 +312,7 @@ def _part(name: str, task: asyncio.Future[Any]) -> HealthPart:
 # The diagnostic and the health text of a connection whose event loop is blocked.
 
 
-CHECK_SECONDS = 1.0
-CHECKS_UNTIL_BLOCKED = 5
-REMEMBERED_SECONDS = 60.0
-"""Time for which the health tells of a blocked event loop that has continued."""
-
-_LIBRARIES = frozenset({"acemq", "asyncio", "uvloop"})
-"""Top-level packages between an event loop and the program's own functions."""
-_watches: WeakValueDictionary[asyncio.AbstractEventLoop, _SharedWatch] = WeakValueDictionary()
-
-
-class BlockedLoop:
-    """Reports each block of the event loop of one connection, from `begin` to `end`."""
-
-    def __init__(self, report: Reporter, look: Callable[[], None]) -> None:
-        """`look`: called on the loop once a second."""
-        self.report, self._look = report, look
-        self._watch: _SharedWatch | None = None
-        self._where = ""
-        self._lasted = 0.0
-        self._ended_at = -inf
-
-    def begin(self) -> None:
-        """Watch the running loop. Idempotent."""
-        if self._watch is None:
-            self._watch = _watches.get(asyncio.get_running_loop()) or _SharedWatch()
-            self._watch.connections += (self,)
-
-    def end(self) -> None:
-        if self._watch is not None:
-            self._watch.remove(self)
-
-    @property
-    def recent(self) -> str | None:
-        """Text for the health about an event loop that was blocked within the last minute."""
-        if time.monotonic() - self._ended_at > REMEMBERED_SECONDS:
-            return None
-        return f"this program's event loop stood still for {self._lasted:.0f} s, {self._where}"
-
-    def blocked(self, where: str, seconds: float) -> None:
-        self._where = where
-        self._lasted = seconds
-        self._ended_at = inf
-
-    def answered(self, seconds: float) -> None:
-        if self._ended_at == inf:
-            self._lasted = max(self._lasted, seconds)
-            self._ended_at = time.monotonic()
-        self._look()
-
-
-class _SharedWatch(LoopWatch):
-    """One thread for all connections of the running event loop. Only the first of them logs a block."""
-
-    def __init__(self) -> None:
-        super().__init__(CHECK_SECONDS, [CHECKS_UNTIL_BLOCKED], self._blocked, self._answered)
-        self.connections: tuple[BlockedLoop, ...] = ()
-        _watches[self.loop] = self
-        self.begin()
-
-    def remove(self, connection: BlockedLoop) -> None:
-        self.connections = tuple(each for each in self.connections if each is not connection)
-        if not self.connections and _watches.get(self.loop) is self:
-            _watches.pop(self.loop).end()
-
-    def _blocked(self, frame: FrameType, seconds: float) -> None:
-        where = _place(frame, asyncio.current_task(self.loop))
-        connections = self.connections
-        text = (
-            f"this program's event loop has stood still for {seconds:.0f} s, {where}. Until it continues, no "
-            "message is handled and no heartbeat sent. Make calls that block in a plain `def` handler, or with "
-            "asyncio.to_thread"
-        )
-        diagnostic = Diagnostic(LOOP_BLOCKED, "error", text)
-        for each in connections:
-            each.blocked(where, seconds)
-            self.loop.call_soon_threadsafe(each.report.tell, diagnostic)  # `on_diagnostic` expects its own loop
-        if connections:
-            connections[0].report.log(diagnostic)
-
-    def _answered(self, seconds: float) -> None:
-        for each in self.connections:
-            each.answered(seconds)
-
-
-def _place(frame: FrameType, task: asyncio.Task[object] | None) -> str:
-    """Return which function of the program the loop has called, where that is, and in which task."""
-    called = frame
-    at = frame
-    while at.f_back is not None and _module(at) not in _LIBRARIES:
-        called = at
-        at = at.f_back
-    places = [_line(called)] if called is frame else [_line(called), _line(frame)]
-    return f"in {', at '.join(places)}" + (f", while {task.get_name()}" if task is not None else "")
-
-
-def _module(frame: FrameType) -> str:
-    return str(frame.f_globals.get("__name__")).partition(".")[0]
-
-
-def _line(frame: FrameType) -> str:
-    return f"{frame.f_code.co_qualname} ({frame.f_code.co_filename}:{frame.f_lineno})"
-
-
-# The health of delayed messages that pass a scheduler: whether one runs, and whether it reaches their destinations.
-
-
-PART_NAME = "delayed messages"
-NO_SCHEDULER_TEXT = "no scheduler delivers delayed messages"
-MAX_FAILING_DESTINATIONS = 10_000
-_COUNT_SECONDS = 0.5
-FAILURE_SHOWN_SECONDS = 30.0
-"""After this time without a further failure, the message is with another scheduler, which reports or delivers it."""
+# Delayed messages
 
 
 class _DeliveryFailure(msgspec.Struct, frozen=True):
@@ -424,7 +322,10 @@ class _DeliveryFailure(msgspec.Struct, frozen=True):
 
 
 class DelayHealth:
-    """A part of the connection's health. It appears only once the connection has to do with delayed messages."""
+    """The part of the health that tells whether a scheduler runs, and reaches the destinations of delayed messages.
+
+    It appears only once the connection has to do with delayed messages.
+    """
 
     def __init__(self, checks: Checks, depths: DepthCache, clock: Clock) -> None:
         self._checks = checks
@@ -434,8 +335,8 @@ class DelayHealth:
 
     def begin(self) -> None:
         """Add the part to the health. Idempotent."""
-        if not self._checks.has(PART_NAME):
-            self._checks.add(PART_NAME, self._check, asks="the broker")
+        if not self._checks.has(_DELAY_PART):
+            self._checks.add(_DELAY_PART, self._check, asks="the broker")
 
     def note_failure(self, copy: Outgoing, text: str) -> bool:
         """Note that a copy did not reach its destination. Return whether it is the first since one has."""
@@ -457,14 +358,16 @@ class DelayHealth:
     async def _check(self) -> HealthPart:
         latest = next(reversed(self._failures.values()), None)
         if latest is not None and self._clock.monotonic() - latest.last_at < FAILURE_SHOWN_SECONDS:
-            return HealthPart(PART_NAME, "degraded", latest.text)
+            return HealthPart(_DELAY_PART, "degraded", latest.text)
         try:
             async with asyncio.timeout(_COUNT_SECONDS):
                 unserved = count_unserved(await self._depths.of(SCHEDULE_QUEUE))
         except (AcemqError, TimeoutError) as error:
             # The user may lack the right to count. A broker that is away shows in the part of the connection.
-            return HealthPart(PART_NAME, "up", f"{SCHEDULE_QUEUE} could not be counted: {str(error) or 'no answer'}")
-        return HealthPart(PART_NAME, "degraded", unserved_text(unserved)) if unserved else HealthPart(PART_NAME, "up")
+            return HealthPart(_DELAY_PART, "up", f"{SCHEDULE_QUEUE} could not be counted: {str(error) or 'no answer'}")
+        return (
+            HealthPart(_DELAY_PART, "degraded", unserved_text(unserved)) if unserved else HealthPart(_DELAY_PART, "up")
+        )
 
 
 def count_unserved(control_queue: Depth | None) -> int:

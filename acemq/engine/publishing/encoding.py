@@ -14,13 +14,12 @@ from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_d
 from acemq.core.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import IN_BATCH, Message, current_message
+from acemq.core.optional_parts import DividesTopics, Measures
 from acemq.core.topology import SCHEDULE_QUEUE, check_key, lane_queues_of
 from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import (
     AmqpProperties,
     Capabilities,
-    DividesTopics,
-    Measures,
     MessageRefused,
     MessageTooLarge,
     Outgoing,

@@ -14,6 +14,11 @@ from acemq.engine.publishing.encoding import CheckedPublish, Encoder
 from acemq.engine.publishing.options import PublishOptions, check_destination, check_priority, time_left
 from acemq.errors import AuthenticationError, ConnectionFailedError, PublishRefusedError
 
+LANE_CACHE_TIME = timedelta(seconds=60)
+"""How long an answer of the broker is used."""
+LANE_CACHE_SIZE = 1_000
+"""Queues whose last answer is kept."""
+
 
 class Lookups:
     """Checks publishes, with the broker's help where their options need it. It remembers the answers."""
@@ -97,20 +102,15 @@ class Lookups:
         self._has_delay_queues = True
 
 
-# Remembers which queues have priority lanes: those declared here, and those that the broker was asked about.
-
-
-CACHE_TIME = timedelta(seconds=60)
-"""How long an answer of the broker is used."""
-CACHE_SIZE = 1_000
-"""Queues whose last answer is kept."""
-
-
 class LaneCache:
-    """Remembers which queues have priority lanes, for one connection. It asks the broker about unknown queues only."""
+    """Remembers which queues have priority lanes, for one connection.
+
+    It knows those that were declared here, and asks the broker about the others.
+    """
 
     def __init__(self, exists: Callable[[str], Awaitable[bool]], clock: Clock) -> None:
-        self._exists, self._clock = exists, clock
+        self._exists = exists
+        self._clock = clock
         self._declared: set[str] = set()
         self._answers: dict[str, tuple[float, bool]] = {}
         self._locks: dict[str, asyncio.Lock] = {}
@@ -137,7 +137,7 @@ class LaneCache:
         if len(lanes[-1].encode()) > MAX_NAME_BYTES:
             return False
         asked = self._answers.get(queue)
-        if asked is None or self._clock.monotonic() - asked[0] >= CACHE_TIME.total_seconds():
+        if asked is None or self._clock.monotonic() - asked[0] >= LANE_CACHE_TIME.total_seconds():
             return None
         return asked[1]
 
@@ -159,5 +159,5 @@ class LaneCache:
         there = await self._exists(lane_queues_of(queue)[-1])
         self._answers.pop(queue, None)
         self._answers[queue] = self._clock.monotonic(), there
-        drop_oldest(self._answers, keep=CACHE_SIZE)
+        drop_oldest(self._answers, keep=LANE_CACHE_SIZE)
         return there

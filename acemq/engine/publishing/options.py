@@ -16,7 +16,9 @@ from acemq.core.headers import HeaderValue
 from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
 
-# Options of a publish.
+ENVELOPE_FIELDS = ("headers", "message_id", "type", "version", "correlation_id", "causation_id", "claim")
+_ENVELOPE_OPTIONS = frozenset(ENVELOPE_FIELDS) | {"envelope"}
+_MILLISECOND = timedelta(milliseconds=1)
 
 
 class PublishOptions(TypedDict, total=False):
@@ -64,9 +66,6 @@ class PublishOptions(TypedDict, total=False):
 
 
 PUBLISH_OPTIONS = frozenset(PublishOptions.__annotations__)
-ENVELOPE_FIELDS = ("headers", "message_id", "type", "version", "correlation_id", "causation_id", "claim")
-_ENVELOPE_OPTIONS = frozenset((*ENVELOPE_FIELDS, "envelope"))
-_MILLISECOND = timedelta(milliseconds=1)
 
 
 def delay_of(options: PublishOptions) -> timedelta | None:
@@ -87,7 +86,7 @@ def time_left(limit: timedelta, began: float) -> timedelta:
     return max(limit - timedelta(0, time.perf_counter() - began), _MILLISECOND)
 
 
-# Checks the arguments of a publish for mistakes that no broker would accept.
+# Checks for mistakes that no broker would accept
 
 
 def check_destination(exchange: str, routing_key: str) -> None:

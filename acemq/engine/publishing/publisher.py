@@ -1,4 +1,4 @@
-"""`Publisher`: publishes payloads of one class to one destination."""
+"""`Publisher`, and the protocol `Destination` by which an outbox sends to it or to a pattern."""
 
 from collections.abc import Iterable
 from typing import Protocol, Unpack
@@ -20,7 +20,10 @@ class Publisher[T]:
     def __init__(
         self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions, payload: object = object
     ) -> None:
-        self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
+        self._producer = outbound
+        self._exchange = exchange
+        self._routing_key = routing_key
+        self._options = options
         # A consumer may read another class than the publisher's, such as one of its subclasses.
         self._declared = DeclaredClasses(payload, only_warns=True)
 
@@ -53,9 +56,6 @@ class Publisher[T]:
         return {**self._options, **options} if options else self._options
 
 
-# `Destination`: an object that knows where its payloads go, so that an outbox can send to it.
-
-
 class MessageAddress(msgspec.Struct, frozen=True):
     """The destination and the options of one message."""
 
@@ -75,7 +75,7 @@ class MessageAddress(msgspec.Struct, frozen=True):
 
 
 class Destination[T](Protocol):
-    """An ordered queue, a pipeline, a stream, a bus or a publisher."""
+    """An object that knows where its payloads go: an ordered queue, a pipeline, a stream, a bus or a publisher."""
 
     def address_of(
         self, payload: T, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /

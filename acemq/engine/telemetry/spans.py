@@ -1,4 +1,4 @@
-"""Reads and writes trace contexts in headers, and ends spans with their outcome.
+"""Spans: their contexts in headers, their outcomes, and a short path for those that are not sampled.
 
 Most spans are not sampled. Theirs is the path that must be short: they only carry a context on.
 """
@@ -28,6 +28,18 @@ _PLAIN_TRACEPARENT = re.compile("00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})"
 _TRACE_FLAGS = {f"{flags:02x}": TraceFlags(flags) for flags in range(256)}
 _NO_CONTEXT = Context()
 _BAD_OUTCOMES = frozenset({"unroutable", "failed", "dead_lettered", "parked", "timed_out"})
+
+
+_FOLLOWS_PARENT = (
+    ",remoteParentNotSampled:AlwaysOffSampler"
+    ",localParentSampled:AlwaysOnSampler,localParentNotSampled:AlwaysOffSampler}"
+)
+"""How the description of the SDK's `ParentBased` ends, unless the program has changed what it does with a parent."""
+_RANDOM_TRACE_ID = 0x02
+"""The one flag of W3C that such a span inherits."""
+_FLAGS = {flags: TraceFlags(flags) for flags in (0, _RANDOM_TRACE_ID)}
+_PLAIN_PARTS = ["Tracer", "sampling.TraceIdRatioBased", "id_generator.RandomIdGenerator"]
+_UNSAMPLED_TRACEPARENT = re.compile("00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-0[02]")
 
 
 def context_of(parent: SpanContext) -> Context:
@@ -117,26 +129,15 @@ def is_sdk(provider: object) -> bool:
     return not type(provider).__module__.startswith(("opentelemetry.trace", "opentelemetry.metrics"))
 
 
-# Spans in a trace that is not sampled, made without the SDK where its decision is known beforehand.
-
-
-_FOLLOWS_PARENT = (
-    ",remoteParentNotSampled:AlwaysOffSampler"
-    ",localParentSampled:AlwaysOnSampler,localParentNotSampled:AlwaysOffSampler}"
-)
-"""How the description of the SDK's `ParentBased` ends, unless the program has changed what it does with a parent."""
-_RANDOM_TRACE_ID = 0x02
-"""The one flag of W3C that such a span inherits."""
-_FLAGS = {flags: TraceFlags(flags) for flags in (0, _RANDOM_TRACE_ID)}
-_PLAIN_PARTS = ["Tracer", "sampling.TraceIdRatioBased", "id_generator.RandomIdGenerator"]
-_UNSAMPLED_TRACEPARENT = re.compile("00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-0[02]")
+# Spans that are not sampled, made without the SDK where its decision is known beforehand
 
 
 class _UnreadSpan(NonRecordingSpan):
     """A span in the trace of a `traceparent`, which is parsed only if its context is asked for. That is rare."""
 
     def __init__(self, traceparent: str, span_id: int) -> None:
-        self._traceparent, self._span_id = traceparent, span_id
+        self._traceparent = traceparent
+        self._span_id = span_id
 
     def get_span_context(self) -> SpanContext:
         _, trace_id, _, flags = self._traceparent.split("-")

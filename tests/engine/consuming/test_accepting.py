@@ -10,7 +10,7 @@ import pytest
 from acemq import AceMQ, Message, MovableClock
 from acemq.engine.connection import runtime_of
 from acemq.engine.consuming.receiving.poison import PoisonDetector
-from acemq.engine.consuming.settling import settlements as ack_batcher
+from acemq.engine.consuming.settling import settlements
 from acemq.engine.consuming.settling.settlements import AckBatcher
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import broker as broker
@@ -86,7 +86,7 @@ async def test_what_handlers_accept_without_waiting_goes_in_one_call(
         return await settle(batch)
 
     monkeypatch.setattr(runtime_of(mq).transport, "settle", counted)
-    monkeypatch.setattr(ack_batcher, "MAX_GATHERING_SECONDS", 10)
+    monkeypatch.setattr(settlements, "MAX_GATHERING_SECONDS", 10)
     broker.release("settle")
     await mq.send_many("q", range(100))
     async with mq.consume("q", int, Handled(), concurrency=10, prefetch=100):

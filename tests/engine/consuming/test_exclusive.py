@@ -9,10 +9,9 @@ import pytest
 
 import acemq
 from acemq import AceMQ, CapabilityError, Message, TopologyError
+from acemq.core.optional_parts import Claims, GivesBack
 from acemq.core.transport import (
-    Claims,
     Delivery,
-    GivesBack,
     LostBy,
     QueueMissing,
     Settled,

@@ -8,8 +8,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
 import acemq
-from acemq.engine.connection import health as blocked_loop
-from acemq.engine.connection import runtime_of
+from acemq.engine.connection import blocked_loop, runtime_of
 from acemq.engine.consuming.watching.stalls import CHECKS_UNTIL_STALLED, StallDetector
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile

@@ -23,8 +23,7 @@ from acemq import (
     PayloadStore,
     Topology,
 )
-from acemq.engine.connection import health as blocked_loop
-from acemq.engine.connection import runtime_of
+from acemq.engine.connection import blocked_loop, runtime_of
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
 from tests.support.tiers import full_after

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.engine.publishing.gate import Permits
+from acemq.engine.publishing.permits import Permits
 
 LONG = timedelta(seconds=30)
 

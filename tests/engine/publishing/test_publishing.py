@@ -29,7 +29,7 @@ from acemq import (
     UnroutableError,
 )
 from acemq.engine.connection import runtime_of
-from acemq.engine.publishing.preparer import MAX_WINDOW_BYTES
+from acemq.engine.publishing.pending import MAX_WINDOW_BYTES
 from tests.support.proxy import Proxy
 from tests.support.tiers import full_after
 from tests.support.virtual_time import is_virtual

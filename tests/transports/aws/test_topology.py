@@ -8,8 +8,9 @@ from datetime import timedelta
 import pytest
 
 from acemq import CapabilityError, DriftError, Topology, TopologyError
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Binding
-from acemq.core.transport import ApplyMode, Unbinding
+from acemq.core.transport import ApplyMode
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transports.aws import routes
 from tests.support.waiting import until

@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from acemq import App, Routes, Topology
-from acemq.engine.connection import bindings
+from acemq.engine.connection import unread_commands
 from tests.cli.conftest import run as run
 from tests.services.kafka import GUEST
 from tests.support.payloads import BookCourier, OrderPlaced
@@ -38,7 +38,7 @@ def acemq_url(url_of):
 
 @pytest.fixture(autouse=True)
 def early_checks(monkeypatch):
-    monkeypatch.setattr(bindings, "CHECK_AFTER_SECONDS", 3.0)
+    monkeypatch.setattr(unread_commands, "CHECK_AFTER_SECONDS", 3.0)
 
 
 async def until_checked():

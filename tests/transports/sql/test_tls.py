@@ -13,7 +13,7 @@ import trustme
 
 import acemq
 from acemq import AceMQ, Credentials, Message, SecurityError, Tls, Topology
-from acemq.core.security import tls as development
+from acemq.core.security.tls import ALLOW_DEVELOPMENT
 from acemq.errors import ConnectionFailedError
 from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
@@ -133,13 +133,13 @@ async def test_unverified_for_testing_takes_any_and_says_so(secured: Secured, ca
 async def test_a_development_certificate_is_refused_verified_or_not(
     secured_postgres: Secured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(development, "is_for_development", lambda certificate: True)
+    monkeypatch.setattr("acemq.core.security.tls.is_for_development", lambda certificate: True)
     for tls in (Tls(ca_file=None), Tls.unverified_for_testing()):
         await is_refused_at_once(
             acemq.connect(secured_postgres.url, tls=tls, connect_timeout=NEVER),
             "tls" if not tls.is_verified else "ca_file",
         )
-    monkeypatch.setenv(development.ALLOW_DEVELOPMENT, "1")
+    monkeypatch.setenv(ALLOW_DEVELOPMENT, "1")
     await uses_it(secured_postgres.url, Tls.unverified_for_testing())
 
 

@@ -55,6 +55,9 @@ _MAX_UNRELEASED_CLAIMS = 1_000
 """Claims to remember whose release has failed. With more, all are forgotten and end with their lease."""
 
 
+_MAX_STANDBY_CONNECTIONS = 4
+
+
 class HeldClaim(msgspec.Struct, eq=False):
     """An idempotency claim that this consumer has."""
 
@@ -149,7 +152,7 @@ class IdempotencyGuard:
     async def _claim_by_any_note(
         self, message: Message[Any], request: ClaimRequest, fingerprint: bytes | None, lease_until: float
     ) -> IdempotencyClaim:
-        """The handled message may have the same plain body, in a note by another key of the keyring."""
+        """Claim a message. After a conflict, try the notes of its plain body by the other keys of the keyring."""
         try:
             return await self._claim(message, request, fingerprint, lease_until)
         except IdempotencyConflictError:
@@ -362,18 +365,12 @@ async def _result_within[R](asked: asyncio.Task[R], limit: float) -> R:
     return asked.result()
 
 
-# Renews idempotency claims from a thread while the event loop is blocked.
-#
-# Unlike the lease of a message, a claim is kept for the whole block. Its handler is still running, and the claim keeps
-# a second one from starting.
-
-
-_MAX_CONNECTIONS = 4
+# While the event loop is blocked
 
 
 @runtime_checkable
 class RenewsClaimsApart(Protocol):
-    """Optional part of an idempotency store."""
+    """Optional part of an idempotency store, with which a thread can renew its claims."""
 
     async def renew_apart(self, key: str, token: int, /, *, lease: timedelta) -> bool:
         """Renew a claim on a new connection, in the event loop of another thread."""
@@ -381,8 +378,16 @@ class RenewsClaimsApart(Protocol):
 
 
 class ClaimStandby:
+    """Renews idempotency claims from a thread while the event loop is blocked.
+
+    Unlike the lease of a message, a claim is kept for the whole block. Its handler is still running, and the claim
+    keeps a second one from starting.
+    """
+
     def __init__(self, store: RenewsClaimsApart, lease: timedelta, clock: Clock) -> None:
-        self._store, self._lease, self._clock = store, lease, clock
+        self._store = store
+        self._lease = lease
+        self._clock = clock
         self._claims: set[HeldClaim] = set()
         self._thread: LeaseStandby | None = None
 
@@ -400,14 +405,14 @@ class ClaimStandby:
             self._thread = None
 
     def _renew_overdue(self, loop_ran_at: float) -> None:
-        """The event loop renews a claim after a third of its lease, and this thread after a half."""
+        """Renew the claims that have passed half of their lease. The event loop does it after a third."""
         soon = self._clock.monotonic() + self._lease.total_seconds() / 2
         if overdue := [held for held in self._claims.copy() if held.lease_until < soon]:
             run_in_driver_loop(self._renew_all(overdue))
 
     async def _renew_all(self, overdue: list[HeldClaim]) -> None:
         seconds = self._lease.total_seconds()
-        room = asyncio.Semaphore(_MAX_CONNECTIONS)
+        room = asyncio.Semaphore(_MAX_STANDBY_CONNECTIONS)
 
         async def renew(held: HeldClaim) -> None:
             async with room, asyncio.timeout(min(seconds / 4, MAX_STORE_CALL_SECONDS)):

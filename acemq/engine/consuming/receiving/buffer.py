@@ -11,7 +11,8 @@ from typing import Any, Protocol
 from acemq._util.aio import TaskSet
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock, Timer
-from acemq.core.transport import Delivery, GivesBack, Settled, Settlement, Subscription, SubscriptionPhase, Verb
+from acemq.core.optional_parts import GivesBack
+from acemq.core.transport import Delivery, Settled, Settlement, Subscription, SubscriptionPhase, Verb
 
 log = logging.getLogger("acemq")
 
