@@ -11,19 +11,19 @@ from tests.support.waiting import LIMIT_SECONDS
 START = """
 import asyncio, multiprocessing, threading, time
 import acemq
-from acemq._util.aio import thread_pool
+from acemq._util.aio import threads
 
-thread_pool.EXIT_WAIT_SECONDS = 600
+threads.EXIT_WAIT_SECONDS = 600
 has_begun = threading.Event()
 
 def finish_during_exit():
     has_begun.set()
-    thread_pool._MAIN_THREAD_HAS_ENDED.wait()
+    threads._MAIN_THREAD_HAS_ENDED.wait()
     time.sleep(0.3)
     print("finished")
 
 def hang():
-    thread_pool.EXIT_WAIT_SECONDS = 0
+    threads.EXIT_WAIT_SECONDS = 0
     has_begun.set()
     threading.Event().wait()
 
@@ -113,7 +113,7 @@ def test_the_exit_waits_for_a_thread_that_a_handler_has_started():
 
 
 def test_the_exit_does_not_wait_for_the_idle_threads_of_an_open_pool():
-    program = "pool = thread_pool.ThreadPool(2, 'idle')\nasyncio.run(pool.start(int))"
+    program = "pool = threads.ThreadPool(2, 'idle')\nasyncio.run(pool.start(int))"
     assert run(program).stderr == ""
 
 
