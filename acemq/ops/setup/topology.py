@@ -1,15 +1,15 @@
 """The work behind the commands of `acemq topology`."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol, runtime_checkable
 
 import msgspec
 
 from acemq._util.inspection import implements
 from acemq.control.messages import private_queue
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import SCHEDULER_TOPOLOGY, Finding, Plan, Topology, dead_letter_topology, merge_latest, union
 from acemq.core.topology.needs import Needs
-from acemq.core.transport import ListsNeeds, Unbinding
 from acemq.engine.connection import Connection, runtime_of
 from acemq.errors import AuthenticationError
 from acemq.jobs.values import Acted, Actor
@@ -21,6 +21,15 @@ lazy from acemq.jobs import Jobs
 
 _MAX_NAMES = 10
 """Largest number of names in a sentence."""
+
+
+@runtime_checkable
+class ListsNeeds(Protocol):
+    """Optional part of a transport whose broker has other objects than a topology, for `acemq topology plan`."""
+
+    async def list_needs(self, topology: Topology) -> Needs:
+        """Return what an administrator must create and grant. It changes nothing, and needs no rights."""
+        ...
 
 
 class PlanWithNeeds(NamedTuple):
