@@ -188,7 +188,7 @@ class OtherSessions:
             )
 
     def before_send_to(self, queue: str, options: Mapping[str, Any]) -> None:
-        if self._is_handler_running and (message := sent_again_among(self.claimed_by_id, queue, options)):
+        if self._is_handler_running and (message := _sent_again_among(self.claimed_by_id, queue, options)):
             self._refuse_call(
                 f"handler {self._handler!r} sends to {message.declared_queue!r} with the id of the message that it "
                 "handles, so once() would take that send for a duplicate. To postpone the message, return "
@@ -209,6 +209,28 @@ class OtherSessions:
     @property
     def _is_handler_running(self) -> bool:
         return self._claim is not None and not (self._has_handler_ended or self._is_over)
+
+
+def _sent_again_among(handled: Iterable[Message[Any]], queue: str, options: Mapping[str, Any]) -> Message[Any] | None:
+    """Return the handled message that this send would return to its own queue, with the same default key.
+
+    A slip can give each visit a key of its own.
+    """
+    envelope = options.get("envelope")
+    if isinstance(envelope, Envelope):
+        id = envelope.id if readable_slip(envelope.to_headers()) is None else None
+    else:
+        id = options.get("message_id")
+    if id is None:
+        return None
+    same = (each for each in handled if each.id == id and _is_queue_of(each, queue))
+    return next((each for each in same if readable_slip(each.wire_headers) is None), None)
+
+
+def _is_queue_of(message: Message[Any], queue: str) -> bool:
+    """A plain queue can have a name like that of a partition, so only the message shows that its queue has any."""
+    declared = message.declared_queue
+    return queue == declared or ordered_queue_of(queue) == ordered_queue_of(message.queue) == declared
 
 
 def _note_session(session: Session, _: object, connection: Connection) -> None:
@@ -237,25 +259,3 @@ def _warn_once(text: str) -> None:
 DJANGO_QUERIES = django.QueryWrapper(_check_django_query)
 AFTER_EACH_BEGIN.append(_note_session)
 add_checkout_hook(_note_checkout)
-
-
-# Recognises a send with which a handler returns its own message to its queue.
-
-
-def sent_again_among(handled: Iterable[Message[Any]], queue: str, options: Mapping[str, Any]) -> Message[Any] | None:
-    """Return the message whose default key this send would have. A slip can give each visit a key of its own."""
-    envelope = options.get("envelope")
-    if isinstance(envelope, Envelope):
-        id = envelope.id if readable_slip(envelope.to_headers()) is None else None
-    else:
-        id = options.get("message_id")
-    if id is None:
-        return None
-    same = (each for each in handled if each.id == id and _is_queue_of(each, queue))
-    return next((each for each in same if readable_slip(each.wire_headers) is None), None)
-
-
-def _is_queue_of(message: Message[Any], queue: str) -> bool:
-    """A plain queue can have a name like that of a partition, so only the message shows that its queue has any."""
-    declared = message.declared_queue
-    return queue == declared or ordered_queue_of(queue) == ordered_queue_of(message.queue) == declared
