@@ -9,10 +9,10 @@ from datetime import timedelta
 from functools import partial
 from secrets import token_hex
 
-from acemq import __version__
 from acemq._util.aio import TaskSet
 from acemq._util.dicts import drop_oldest
 from acemq._util.urls import without_secrets
+from acemq._util.version import __version__
 from acemq.control import messages
 from acemq.control.acts import act
 from acemq.control.messages import ActAnswer, Addressed, Process, ProcessStatus, Request, plain

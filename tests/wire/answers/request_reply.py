@@ -19,7 +19,7 @@ from acemq.core.topology import Topology, dead_letter_queue_of
 from acemq.core.transport import Outgoing, Unroutable, Verb
 from acemq.engine.connection import runtime_of
 from acemq.errors import RequestTimeoutError, ResponderError
-from acemq.patterns import request_reply as rr
+from acemq.patterns.request_reply import requester
 from acemq.transports.memory import raises
 from tests.wire.broker import Bench, arrived, bench, declared, on_the_wire
 from tests.wire.suite import Suite, Values
@@ -34,8 +34,8 @@ QUEUE = "pricing.quotes"
 
 def _named(name: str) -> Any:
     """The reply queue is given this name."""
-    make = rr.reply_queue
-    return patch.object(rr, "reply_queue", lambda _: make(name))
+    make = requester.reply_queue
+    return patch.object(requester, "reply_queue", lambda _: make(name))
 
 
 @REQUEST_REPLY.op("request")
@@ -71,14 +71,14 @@ def the_address_is_read_again(given: Values, expect: Values) -> None:
 
 @REQUEST_REPLY.op("defaults")
 async def defaults(given: Values) -> Values:
-    (queue,) = declared(Topology(queues=(rr.reply_queue("acemq.reply.x"),)).describe())["queues"]
+    (queue,) = declared(Topology(queues=(requester.reply_queue("acemq.reply.x"),)).describe())["queues"]
     assert queue["type"] == "classic"
     assert queue["durable"]
     assert queue["arguments"].keys() == {"x-expires"}
     return {
-        "timeout_s": rr.TIMEOUT.total_seconds(),
+        "timeout_s": requester.TIMEOUT.total_seconds(),
         "reply_queue_expires_ms": queue["arguments"]["x-expires"],
-        "in_flight_replies_per_queue": "many" if rr.REPLY_PREFETCH > 1 else "one",
+        "in_flight_replies_per_queue": "many" if requester.REPLY_PREFETCH > 1 else "one",
     }
 
 
