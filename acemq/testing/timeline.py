@@ -15,7 +15,7 @@ from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.limits import check_span
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import JobRecord, JobView
-from acemq.patterns.ordered.consumer import PartitionConsumer
+from acemq.patterns.ordered.partition_consumer import PartitionConsumer
 from acemq.testing import stepped_worker
 from acemq.testing.outboxes import PacedRelays
 from acemq.testing.patience import Patience

@@ -1,9 +1,4 @@
-"""Leaves partitions to the other processes while this one cannot serve them.
-
-The process releases the partition, and takes it back only if it stays free. Each old process that gets it does the
-same, so it reaches a new one, even one that has its share already. Until another process has taken the partition, this
-one still reports the halt and the held keys, and obeys an operator.
-"""
+"""Leaves partitions to the other processes while this one cannot serve them."""
 
 import asyncio
 import logging
@@ -22,13 +17,10 @@ from acemq.engine.consuming import Consumer
 from acemq.engine.telemetry import IDEMPOTENCY_FAILED, Diagnostic
 from acemq.errors import AcemqError
 from acemq.patterns.ordered.partition import Halt, HeldKey, PartitionContext, for_broker, halt_text
+from acemq.patterns.ordered.partition_consumer import PartitionConsumer
 from acemq.patterns.ordered.served import ServedPartitions
-lazy from acemq.patterns.ordered.consumer import PartitionConsumer
 
 log = logging.getLogger("acemq")
-
-
-# Offers a partition to the other processes while it is halted at a body that this build cannot decode.
 
 
 CHECK_SECONDS = 1.0
@@ -39,18 +31,23 @@ DELIVERY_SECONDS = 5.0
 """Longest wait for the halted message of a partition that was taken back."""
 _DELIVERY_CHECK_SECONDS = 0.05
 
+PATIENCE_SECONDS = 10.0
+"""Time for which claims must fail or wait, while no message is settled, before the store is probed."""
+PROBE_SECONDS = 5.0
+_PROBE_KEY = "acemq: probe"
+"""No message has this key, so a probe changes nothing."""
 
-class _Offer:
-    def __init__(self, halt: Halt, held_keys: list[HeldKey], release: asyncio.Task[None]) -> None:
-        self.halt = halt
-        self.held_keys = held_keys
-        self.release = release
-        self.was_taken = False
-        self.withdrawn = asyncio.Event()
-        self.ended = asyncio.Event()
+type Probe = Callable[[], Awaitable[object]]
 
 
 class BuildWatch:
+    """Offers a partition to the other processes while it is halted at a body that this build cannot decode.
+
+    The process releases the partition, and takes it back only if it stays free. Each old process that gets it does the
+    same, so it reaches a new one, even one that has its share already. Until another process has taken the partition,
+    this one still reports the halt and the held keys, and obeys an operator.
+    """
+
     def __init__(
         self, runtime: Runtime, served: ServedPartitions, take_over_seconds: float, on_change: Callable[[], None]
     ) -> None:
@@ -162,24 +159,27 @@ class BuildWatch:
             await asyncio.sleep(_DELIVERY_CHECK_SECONDS)
 
 
-# Leaves the partitions to other processes while this one cannot reach its idempotency store or its database.
-#
-# The process takes none until the store answers again. If the store is down for all processes, the messages therefore
-# wait in the broker. They are not passed round, which would count as deliveries.
-
-
 """Pause between two looks at the claims, and between two probes of a store that fails."""
-PATIENCE_SECONDS = 10.0
-"""Time for which claims must fail or wait, while no message is settled, before the store is probed."""
-PROBE_SECONDS = 5.0
-_PROBE_KEY = "acemq: probe"
-"""No message has this key, so a probe changes nothing."""
 
-type Probe = Callable[[], Awaitable[object]]
+
+class _Offer:
+    def __init__(self, halt: Halt, held_keys: list[HeldKey], release: asyncio.Task[None]) -> None:
+        self.halt = halt
+        self.held_keys = held_keys
+        self.release = release
+        self.was_taken = False
+        self.withdrawn = asyncio.Event()
+        self.ended = asyncio.Event()
 
 
 class StoreWatch:
-    """Watches the claims of the partitions. It calls the store only after they have stood still."""
+    """Leaves the partitions to other processes while this one cannot reach its idempotency store or its database.
+
+    It watches the claims of the partitions, and calls the store only after they have stood still.
+
+    The process takes none until the store answers again. If the store is down for all processes, the messages therefore
+    wait in the broker. They are not passed round, which would count as deliveries.
+    """
 
     def __init__(self, runtime: Runtime, served: ServedPartitions, on_change: Callable[[], None]) -> None:
         self._runtime = runtime

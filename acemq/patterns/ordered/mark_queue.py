@@ -1,4 +1,4 @@
-"""The form of the marks in `{partition}.head`, and the ways to store a stop mark. `stop_marks` has their rule."""
+"""The marks in `{partition}.head`: their form, and how they are stored and read. `stop_marks` has their rule."""
 
 import asyncio
 import logging
@@ -39,6 +39,9 @@ _CRASHES = "x-acemq-crashes"
 """The number of a stop mark at its first delivery. Up to 0.8, a mark has none."""
 _PULL_WAIT = timedelta(seconds=1)
 """Without a wait, SQS asks only some of its servers."""
+
+MAX_PREFETCH = 65_535
+_EMPTY_AFTER = timedelta(seconds=1)
 
 type Ensure = Callable[[Topology], Awaitable[object]]
 
@@ -95,7 +98,8 @@ class PulledMarks:
 
     def __init__(self, partition: str, env: Environment, ensure: Ensure) -> None:
         self.name = head_queue_of(partition)
-        self._env, self._ensure = env, ensure
+        self._env = env
+        self._ensure = ensure
         self._has_marks = False
         # On Kafka, a mark would need a topic and a group of its own.
         self._is_usable = env.transport.capabilities.shares_messages
@@ -145,15 +149,11 @@ class PulledMarks:
         return self._is_usable
 
 
-# Reads the head queue of a partition up to an end mark, and keeps its stop marks unacknowledged.
-
-
-MAX_PREFETCH = 65_535
-_EMPTY_AFTER = timedelta(seconds=1)
-
-
 class HeadReader:
-    """Reads a head queue. Its subscription is exclusive, so it starts when the last reader has returned everything."""
+    """Reads the head queue of a partition up to an end mark, and keeps its stop marks unacknowledged.
+
+    Its subscription is exclusive, so it starts when the last reader has returned everything.
+    """
 
     def __init__(
         self,
@@ -169,7 +169,8 @@ class HeadReader:
         self._partition = partition
         self._name = head_queue_of(partition)
         self._env = env
-        self._deliver, self._on_lost = deliver, on_lost
+        self._deliver = deliver
+        self._on_lost = on_lost
         self._on_stop_mark = on_stop_mark
         self._subscription: Subscription | None = None
         self._is_detached = self._has_lost = False

@@ -36,7 +36,7 @@ from acemq import (
 from acemq.core.claims.arrivals import MessageArrival
 from acemq.core.claims.claim_fingerprints import KeyKind
 from acemq.engine.connection import runtime_of
-from acemq.patterns.ordered.held import gate, worker
+from acemq.patterns.ordered.held import fence, intake
 from acemq.stores.sql.held import DbHeldStore
 from acemq.testing import MessageHarness
 from acemq.transports.memory import Profile
@@ -140,7 +140,7 @@ async def test_a_message_that_the_table_does_not_take_halts_until_it_does(engine
     bank = await HeldBank(engine).create(a1=FatalError("closed"))
     bank.ledger.on_failure(PartitionFailure.STOP)
     if cause == "full key":
-        monkeypatch.setattr(worker, "MAX_MESSAGES_PER_KEY", 2)
+        monkeypatch.setattr(intake, "MAX_MESSAGES_PER_KEY", 2)
     else:
         refuse = "WHEN new.message_id = 'm-a3' BEGIN SELECT RAISE(ABORT, 'disk full'); END"
         await execute(engine, f"CREATE TRIGGER refuse BEFORE INSERT ON acemq_held {refuse}")
@@ -305,7 +305,7 @@ async def test_no_partition_is_added_while_a_key_is_held(engine, name):
 
 
 async def test_a_running_build_without_the_option_takes_over_no_held_key(engine, name, monkeypatch):
-    monkeypatch.setattr(gate, "ASK_AGAIN_SECONDS", 0.02)
+    monkeypatch.setattr(fence, "ASK_AGAIN_SECONDS", 0.02)
     bank = await HeldBank(engine, f"memory://{name}").create(a1=FatalError("closed"))
     without = HeldBank(create_async_engine(engine.url), f"memory://{name}", at_most=None)
 
