@@ -35,7 +35,7 @@ from acemq import (
     TopologyMode,
     UnroutableError,
 )
-from acemq.patterns.bus import subscriptions
+from acemq.patterns.bus import other_builds
 from tests.engine.also_on_redis import url as url
 from tests.support.payloads import BookCourier, OrderPlaced
 from tests.support.proxy import Proxy
@@ -185,7 +185,7 @@ async def test_an_unknown_type_goes_to_the_fallback_as_it_was_sent(
 
 @pytest.fixture
 def after_the_deploy(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(subscriptions, "DEPLOY_TIME", timedelta())
+    monkeypatch.setattr(other_builds, "DEPLOY_TIME", timedelta())
 
 
 @pytest.mark.usefixtures("after_the_deploy")

@@ -11,7 +11,7 @@ import acemq
 from acemq import App, Envelope, Routes
 from acemq.core.transport import ApplyMode
 from acemq.engine.connection import runtime_of
-from acemq.patterns.bus import subscriptions
+from acemq.patterns.bus import other_builds
 from acemq.testing import MessageHarness
 from tests.support.waiting import until
 from tests.transports.shipping import bound, build, on_all, until_parked
@@ -54,7 +54,7 @@ async def ended(mq, orders):
 
 @pytest.fixture
 def long_after_the_start(monkeypatch):
-    monkeypatch.setattr(subscriptions, "LEFT_OVER_SECONDS", 0)
+    monkeypatch.setattr(other_builds, "LEFT_OVER_SECONDS", 0)
 
 
 # A bus
@@ -112,7 +112,7 @@ async def test_an_old_message_does_not_wait(orders):
 
 @pytest.mark.parametrize(("limit", "value"), [("MAX_WAITING", 3), ("MAX_WAITING_BYTES", 3 * len('{"order":1}'))])
 async def test_only_so_many_messages_wait_at_once(orders, monkeypatch, limit, value):
-    monkeypatch.setattr(subscriptions, limit, value)
+    monkeypatch.setattr(other_builds, limit, value)
     app, bus = shipping(orders, [], retry=acemq.RetryPolicy.none())
     async with MessageHarness(app) as harness:
         await bus.publish_many(map(OrderViewed, range(10)))
@@ -123,7 +123,7 @@ async def test_only_so_many_messages_wait_at_once(orders, monkeypatch, limit, va
 @on_rabbitmq
 @pytest.mark.parametrize(("options", "events", "waiting"), [({}, 3_000, 2_500), ({"prefetch": 4}, 10, 2)])
 async def test_waiting_messages_leave_room_in_the_prefetch(url, orders, monkeypatch, options, events, waiting):
-    monkeypatch.setattr(subscriptions, "pause_after", lambda _: timedelta(minutes=5))
+    monkeypatch.setattr(other_builds, "pause_after", lambda _: timedelta(minutes=5))
     handled = []
     async with acemq.connect(url, retry=acemq.RetryPolicy.none()) as mq:
         await mq.declare(bound(orders, "order.viewed"))
@@ -185,10 +185,10 @@ async def test_an_event_of_a_binding_from_before_the_start_is_parked_at_once(url
 
 @on_rabbitmq
 async def test_without_a_list_of_bindings_a_key_that_has_come_at_the_start_never_waits(url, orders, monkeypatch):
-    monkeypatch.setattr(subscriptions, "LEFT_OVER_SECONDS", 1_000)
+    monkeypatch.setattr(other_builds, "LEFT_OVER_SECONDS", 1_000)
     async with acemq.connect(url) as mq, (app := build(url, orders, "order.paid", [])).lifespan():
         await mq.declare(bound(orders, "order.placed"))
         for count in (1, 2):
             await mq.publish(orders, "order.placed", count)
             await until_parked(app, orders, count)
-            monkeypatch.setattr(subscriptions, "LEFT_OVER_SECONDS", 0)
+            monkeypatch.setattr(other_builds, "LEFT_OVER_SECONDS", 0)

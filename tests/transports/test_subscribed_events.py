@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 import acemq
 from acemq import Ack, App, Message, RetryPolicy, Routes, Topology, TopologyMode, UnitOfWork
 from acemq.engine.connection import runtime_of
-from acemq.patterns.bus import subscriptions
+from acemq.patterns.bus import other_builds
 from tests.support.tiers import full_after
 from tests.support.waiting import LIMIT, until, until_async
 from tests.transports.shipping import (
@@ -45,7 +45,7 @@ async def test_a_retry_keeps_its_key_and_is_compared_again(url, orders):
 async def test_the_steps_of_the_manual_ship_each_order_once_and_do_not_stop_the_outbox(
     url, orders, tmp_path, caplog, monkeypatch
 ):
-    monkeypatch.setattr(subscriptions, "LEFT_OVER_SECONDS", 0)
+    monkeypatch.setattr(other_builds, "LEFT_OVER_SECONDS", 0)
     engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db?timeout=30")
     shop, queue, shipped = App(url, database=engine, control="off"), f"{orders}.shipping", []
     outbox = shop.outbox()
