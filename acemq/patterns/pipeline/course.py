@@ -25,7 +25,7 @@ from acemq.core.routes import (
     in_next_lap,
     name_of_visit,
 )
-from acemq.core.topology import MAX_NAME_BYTES
+from acemq.core.topology import MAX_NAME_BYTES, Topology
 from acemq.errors import RouteError
 
 _MAX_STOPS = 1_000
@@ -55,6 +55,13 @@ class Course(msgspec.Struct, frozen=True):
 
     def queue_of(self, step: str) -> str:
         return f"{self.pipeline}.{step}"
+
+    def topology(self) -> Topology:
+        whole = Topology().exchange(self.pipeline)
+        for step in self.steps:
+            queue = self.queue_of(step)
+            whole = whole.queue(queue).bind(queue, self.pipeline, step)
+        return whole
 
     def start(self, route: Sequence[str], form: SlipForm) -> Slip:
         declared = RoutingSlip.start_of(*route)
