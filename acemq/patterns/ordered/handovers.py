@@ -22,8 +22,8 @@ from acemq.patterns.ordered.served import ServedPartitions
 
 log = logging.getLogger("acemq")
 
-
 CHECK_SECONDS = 1.0
+"""Pause between two looks at the halts or the claims, and between two probes of a store that fails."""
 FIRST_OFFER_AFTER = timedelta(seconds=1)
 TAKEN_SECONDS = 1.5 * LONGEST_PAUSE.total_seconds()
 """A process that keeps the partition for so long has decoded the message, or it would have offered it, too."""
@@ -157,9 +157,6 @@ class BuildWatch:
         # The offer reports the halt and the held keys until the new consumer does.
         while not consumer.knows_its_stops and time.monotonic() < now + DELIVERY_SECONDS:
             await asyncio.sleep(_DELIVERY_CHECK_SECONDS)
-
-
-"""Pause between two looks at the claims, and between two probes of a store that fails."""
 
 
 class _Offer:
