@@ -18,7 +18,6 @@ from acemq.core.security import is_loopback
 from acemq.core.security.tls import split_tls
 from acemq.core.topology import Finding, Topology
 from acemq.core.transport import Capabilities, SchemaMissing, ServerTooOld
-from acemq.core.transport_registry import TRANSPORTS
 from acemq.engine.connection import runtime_of
 from acemq.engine.connection.health import Status
 from acemq.errors import (
