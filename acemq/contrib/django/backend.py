@@ -8,9 +8,9 @@ from django.apps import apps
 from django.core import checks
 from django.utils import timezone
 
+from acemq.contrib.django.backend_task import BackendTask
 from acemq.contrib.django.entries import AcemqBackend
 from acemq.contrib.django.project import Project, project_for
-from acemq.contrib.django.task_copies import BackendTask
 from acemq.contrib.django.task_results import new_result
 from acemq.contrib.django.tasks_api import BaseTaskBackend, Task, TaskResult, TaskResultDoesNotExist, task_enqueued
 from acemq.errors import AcemqError, JobRefusedError

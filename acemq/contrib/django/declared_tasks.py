@@ -16,21 +16,20 @@ from acemq._util.checks import check_kind
 from acemq._util.inspection import check_plain_function, is_async, signature_of
 from acemq.codec.changes import find_changes
 from acemq.contrib.django.history import History
+from acemq.contrib.django.store import DjangoJobStore
 from acemq.contrib.django.task_calls import AsyncTaskCall, TaskCall, as_json
 from acemq.contrib.django.task_copies import call_options_of
-from acemq.contrib.django.task_deaths import TaskDeaths
 from acemq.contrib.django.task_results import stored_result
 from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist, normalize_json
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, FatalError, JobRefusedError
-from acemq.jobs import ConfiguredTask, JobHandle
+from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import LONGEST_DELAY, check_function
 from acemq.jobs.tasks.results import declares_restart
 from acemq.jobs.tasks.task import warn_of_steps_in_process
 from acemq.jobs.worker.once import once_of
-lazy from acemq.contrib.django.project import Project
 
 _OWN_ATOMIC = "use transaction.atomic() in the function instead"
 
@@ -74,27 +73,39 @@ class Declared(msgspec.Struct, frozen=True):
 class DeclaredTasks:
     """The tasks that one backend can enqueue and run."""
 
-    def __init__(self, project: Project, defaults: Mapping[str, Any]) -> None:
-        self._project = project
+    def __init__(
+        self,
+        alias: str,
+        jobs: Jobs,
+        store: DjangoJobStore,
+        defaults: Mapping[str, Any],
+        *,
+        import_tasks: Callable[[], None],
+        find_in_child: Callable[[str, str, str], Callable[..., Any]],
+    ) -> None:
+        self._alias = alias
+        self._jobs = jobs
+        self._store = store
+        self._import_tasks = import_tasks
+        self._find_in_child = find_in_child
         # For Django, a result lasts as long as its job.
-        keep = min(project.jobs.retention.done or LONGEST_DELAY, LONGEST_DELAY)
+        keep = min(jobs.retention.done or LONGEST_DELAY, LONGEST_DELAY)
         self._defaults: dict[str, Any] = {"keep_result": keep, **defaults}
         self._by_path: dict[str, Declared] = {}
         self.by_name: dict[str, Declared] = {}
         """The declared tasks, by the names that jobs store."""
         self._lock = threading.Lock()
-        self.deaths = TaskDeaths(project)
-        runtime_of(project.jobs).handle_makers[TaskResult] = self._handle_of
+        runtime_of(jobs).handle_makers[TaskResult] = self._handle_of
 
     def _handle_of(self, result: TaskResult) -> JobHandle:
         """A step records a child by its handle, and a wait needs one."""
-        if result.backend != self._project.alias:
+        if result.backend != self._alias:
             raise FatalError(
-                f"job {result.id} is in the backend {result.backend!r}, and its workflow in {self._project.alias!r}; "
+                f"job {result.id} is in the backend {result.backend!r}, and its workflow in {self._alias!r}; "
                 "enqueue the child in the same backend, or return only its id"
             )
         name = self.add(result.task).job_task.name
-        return JobHandle(runtime_of(self._project.jobs), result.id, name, result.task.queue_name, was_new=True)
+        return JobHandle(runtime_of(self._jobs), result.id, name, result.task.queue_name, was_new=True)
 
     def add(self, task: Task) -> Declared:
         """Declare a task, unless it is known. Raises Django's `InvalidTask`."""
@@ -106,7 +117,6 @@ class DeclaredTasks:
     def _declare(self, task: Task) -> Declared:
         once = once_of(task.func)
         own = dict(getattr(task.func, "acemq_options", {}))
-        project = self._project
         name = own.pop("name", task.module_path.lstrip("_"))
         is_atomic = own.pop("atomic", False)
         options = {**self._defaults, **own}
@@ -125,19 +135,20 @@ class DeclaredTasks:
                 check_plain_function("on_death", on_death, "takes a TaskResult, and may enqueue a task")
                 check_function("on_death", on_death, "result")
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
-            call = kind(project.alias, task, project.store.alias if is_atomic else None)
-            call.once = once.for_task(task.func, runtime_of(project.jobs).own_store) if once else None
+            call = kind(self._alias, task, self._store.alias if is_atomic else None)
+            call.once = once.for_task(task.func, runtime_of(self._jobs).own_store) if once else None
             call.has_chosen_retry = "retry" in options
             options.setdefault("retry", RetryPolicy.none())  # For Django, an exception ends a task.
-            job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
+            job_task = self._jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error
         if job_task.defaults.process:
             warn_of_steps_in_process(name, task.func)
         call.job_task = job_task
+        call.find_in_child = self._find_in_child
         job_task.declares_restart = declares_restart(task.func)
         if job_task.result_codec is not None:
-            runtime_of(project.jobs).omits_none.update((name, *job_task.defaults.aliases))
+            runtime_of(self._jobs).omits_none.update((name, *job_task.defaults.aliases))
         signature = signature_of(task.func, follow_wrapped=once is not None)
         if once:
             arguments = [each for each in signature.parameters.values() if each.name not in once.supplied]
@@ -159,7 +170,7 @@ class DeclaredTasks:
         """Return a stored job as Django's result. Raises `TaskResultDoesNotExist`."""
         job = history.job
         if job.task not in self.by_name:
-            self._project.import_tasks()
+            self._import_tasks()
         if (declared := self.by_name.get(job.task)) is None:
             raise TaskResultDoesNotExist(
                 f"job {job.id} names {job.task!r}, which is no task of django.tasks here; "
@@ -175,14 +186,14 @@ class DeclaredTasks:
                 raise TaskResultDoesNotExist(f"the result of job {job.id} has expired; a longer keep_result= keeps it")
         with suppress(DecodeError):  # the job is dead for that, and its errors say so
             arguments = task.arguments.decode(job.payload, job.content_type)
-        return stored_result(self._project.alias, declared.task, history, arguments, value)
+        return stored_result(self._alias, declared.task, history, arguments, value)
 
     def call_of(
         self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]
     ) -> tuple[ConfiguredTask[..., Any], tuple[Any, Any]]:
         """Return acemq's task with the options of this one, and its arguments. Raises `TypeError` for a wrong call."""
         declared = self.add(task)
-        if declared.is_atomic and self._project.store.other is not None:
+        if declared.is_atomic and self._store.other is not None:
             raise InvalidTask(f"{task.module_path}: atomic=True needs the jobs in a database of Django; {_OWN_ATOMIC}")
         declared.check_arguments(args, kwargs)
         options = dict(call_options_of(task))

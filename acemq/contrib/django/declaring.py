@@ -103,7 +103,7 @@ def with_options[T](task: T, **options: Unpack[CallOptions]) -> T:
 
     The given task stays as it is. Other backends ignore the options.
     """
-    from acemq.contrib.django.task_copies import with_call_options  # That module needs Django's task API.
+    from acemq.contrib.django.backend_task import with_call_options  # That module needs Django's task API.
 
     check_option_names("with_options", options, CallOptions.__annotations__)
     return cast("T", with_call_options(checked_task(task, "task.options(…)"), options))

@@ -4,7 +4,7 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
@@ -20,13 +20,11 @@ from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 from acemq.jobs.tasks.signals import KeySignal
+lazy from acemq.contrib.django.declared_tasks import DeclaredTasks
 lazy from acemq.contrib.django.eager import run_at_commit
 lazy from acemq.contrib.django.request_store import RequestStore, without_loop
+lazy from acemq.contrib.django.task_deaths import TaskDeaths
 lazy from acemq.jobs.stores import JobStore
-
-if TYPE_CHECKING:
-    from acemq.contrib.django.declared_tasks import DeclaredTasks
-
 
 _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
@@ -54,6 +52,7 @@ class Project:
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
         self.jobs = Jobs(cast("JobStore", self.store), **self._given(_OF_JOBS))
         self._declared: DeclaredTasks | None = None
+        self._deaths: TaskDeaths | None = None
         self._blocking = BlockingJobs(self.jobs)
         runtime_of(self.jobs).enqueue_of_framework = self.enqueue
         runtime_of(self.jobs).signal_of_framework = self.signal_by_key
@@ -78,7 +77,8 @@ class Project:
         if self.alias in aliases():
             self.declared.add_imported(self._imports)
             with _lock:
-                self.declared.deaths.watch()
+                self._deaths = self._deaths or TaskDeaths(self.jobs, self.declared, self.history)
+                self._deaths.watch()
 
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
@@ -93,12 +93,11 @@ class Project:
 
     @property
     def declared(self) -> DeclaredTasks:
-        """The tasks of `django.tasks`."""
+        """The tasks of `django.tasks`. Only they need Django's task API, so they are loaded at their first use."""
         if self._declared is None:
-            from acemq.contrib.django.declared_tasks import DeclaredTasks  # That module needs Django's task API.
-
+            make = partial(DeclaredTasks, import_tasks=self.import_tasks, find_in_child=_find_call_in_child)
             with _lock:
-                self._declared = self._declared or DeclaredTasks(self, self._given(_OF_TASKS))
+                self._declared = self._declared or make(self.alias, self.jobs, self.store, self._given(_OF_TASKS))
         return self._declared
 
     @property
@@ -221,6 +220,13 @@ def _import_tasks_in_child(backend: str) -> None:
     project = project_of(backend)
     project.store.watch_connections()
     project.import_tasks()
+
+
+def _find_call_in_child(alias: str, module: str, name: str) -> Callable[..., Any]:
+    declared = project_of(alias).declared
+    import_module(module)
+    declared.add_imported([module])
+    return declared.by_name[name].job_task.function
 
 
 def _call_by_path(path: str, *args: object) -> object:

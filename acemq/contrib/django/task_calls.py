@@ -4,7 +4,6 @@ import json
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial
-from importlib import import_module
 from typing import Any, cast
 
 from asgiref.sync import sync_to_async
@@ -30,7 +29,6 @@ from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.task import run_as_task
 from acemq.jobs.worker.settling.failures import decide, is_unreadable
-lazy from acemq.contrib.django.project import project_of
 lazy from acemq.jobs.worker.once.claim import JobFunction
 
 log = logging.getLogger("acemq")
@@ -46,6 +44,8 @@ def as_json(value: object) -> Any:
 
 class _Call:
     job_task: JobTask[..., Any]
+    find_in_child: Callable[[str, str, str], Callable[..., Any]]
+    """Finds this call in a child process, by the alias of its backend, its module and its name."""
     once: JobFunction | None = None
     has_chosen_retry = False
 
@@ -58,7 +58,7 @@ class _Call:
         self.__qualname__ = task.func.__qualname__
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
-        return _in_child_process, (self._alias, self._task.func.__module__, self.job_task.name)
+        return self.find_in_child, (self._alias, self._task.func.__module__, self.job_task.name)
 
     def _arguments(self, result: TaskResult, args: list[Any]) -> list[Any]:
         return [TaskContext(task_result=result), *args] if self._task.takes_context else args
@@ -176,10 +176,3 @@ class AsyncTaskCall(_Call):
             raise
         await sync_to_async(self._finished)(job, result, value)
         return value
-
-
-def _in_child_process(alias: str, module: str, name: str) -> Callable[..., Any]:
-    declared = project_of(alias).declared
-    import_module(module)
-    declared.add_imported([module])
-    return declared.by_name[name].job_task.function

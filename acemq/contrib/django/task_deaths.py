@@ -1,15 +1,16 @@
 """The job that follows a dead task of `django.tasks`: it calls `on_death`, and sends a missing `task_finished`."""
 
+from collections.abc import Callable
 from typing import Any
 
+from acemq.contrib.django.declared_tasks import DeclaredTasks
 from acemq.contrib.django.history import History
 from acemq.contrib.django.tasks_api import task_finished
 from acemq.errors import ChildDiedError, SoftTimeoutError
-from acemq.jobs import DeadReason, JobContext, JobRecord, JobState, Task
+from acemq.jobs import DeadReason, JobContext, JobRecord, Jobs, JobState, Task
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import JOB_RETRY
 from acemq.jobs.tasks.calls import Call
-lazy from acemq.contrib.django.project import Project
 
 DEATH_TASK = "acemq.django.on_death"
 _RECEIVERS_OF_DJANGO = 1
@@ -20,16 +21,18 @@ _ENDED_BY_WORKER = (DeadReason.TIMEOUT, DeadReason.CANCELLED, DeadReason.ZOMBIE)
 class TaskDeaths:
     """A project without hooks and receivers gets no such task, and no jobs of it."""
 
-    def __init__(self, project: Project) -> None:
-        self._project = project
+    def __init__(self, jobs: Jobs, declared: DeclaredTasks, history: Callable[[str], History | None]) -> None:
+        self._jobs = jobs
+        self._declared = declared
+        self._history = history
         self._task: Task[[str], Any] | None = None
 
     def watch(self) -> None:
         """Have workers follow the deaths of the tasks, by the hooks and receivers that there are now."""
-        jobs = self._project.jobs
+        jobs = self._jobs
         has_receivers = len(task_finished.receivers) > _RECEIVERS_OF_DJANGO
         hooks = runtime_of(jobs).death_hooks
-        for name, declared in list(self._project.declared.by_name.items()):
+        for name, declared in list(self._declared.by_name.items()):
             if not has_receivers and declared.on_death is None:
                 hooks.pop(name, None)
                 continue
@@ -43,11 +46,11 @@ class TaskDeaths:
         return self._task.options(queue=job.queue, priority=job.priority).call(job.id)
 
     def _follow(self, job: JobContext, job_id: str) -> None:
-        history = self._project.history(job_id)
+        history = self._history(job_id)
         if history is None or history.job.state is not JobState.DEAD:  # an operator has requeued or deleted it
             return
-        result = self._project.declared.result_of(history)
-        declared = self._project.declared.by_name[history.job.task]
+        result = self._declared.result_of(history)
+        declared = self._declared.by_name[history.job.task]
 
         def send() -> None:
             task_finished.send_robust(declared.call.sender, task_result=result)

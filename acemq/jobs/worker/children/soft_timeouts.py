@@ -20,9 +20,9 @@ _WRAPPING_MODULES = (
     "acemq._drivers.sql.hooks",
     "acemq._drivers.sql.watch.connections",
     "acemq.jobs.tasks.task",
+    "acemq.contrib.django.backend_task",
     "acemq.contrib.django.children",
     "acemq.contrib.django.old_connections",
-    "acemq.contrib.django.task_copies",
     "acemq.contrib.django.watch",
     "acemq.patterns.once.other_sessions",
 )
