@@ -55,7 +55,7 @@ def is_interrupted(error: Exception) -> bool:
 
 
 def is_undone(error: Exception) -> bool:
-    """Whether the database has rolled back the transaction for the sake of others."""
+    """Whether the database has rolled back the transaction after a deadlock or a serialization conflict."""
     return any(map(is_rolled_back, _database_errors(error)))
 
 

@@ -18,6 +18,7 @@ log = logging.getLogger("acemq.redis")
 
 RENEW_SECONDS = 15.0
 CLEANUP_SECONDS = 30.0
+"""The pause between cleanups, and the length of the turn that all clients of a prefix share."""
 
 
 async def keep_declarations(parts: RedisParts) -> None:

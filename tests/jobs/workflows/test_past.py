@@ -20,7 +20,7 @@ from acemq import (
     Saga,
 )
 from acemq.jobs import JobContext, JobRestart, Jobs, current_job
-from acemq.jobs.worker.workflow import replay
+from acemq.jobs.worker.workflow import names
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.jobs import jobs as ops
 from acemq.testing import JobsHarness
@@ -362,7 +362,7 @@ async def test_a_job_that_is_dead_at_the_limit_of_steps_can_adopt_a_restart(serv
                 return JobRestart(service.task.call(month + 1))
         return None
 
-    monkeypatch.setattr(replay, "MAX_STEPS_PER_JOB", 6)
+    monkeypatch.setattr(names, "MAX_STEPS_PER_JOB", 6)
     restarts = False
     assert "return JobRestart" in (await service.run(handler, 4)).last_error
     restarts = True

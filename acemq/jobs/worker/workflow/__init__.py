@@ -9,5 +9,5 @@ Five rules achieve that:
 4. A suspension cancels the handler, and counts only if that interrupts nothing but waits. See `branches`.
 5. Changed code begins no step, and does not end the job, before a wait that has finished. See `past`.
 
-`turns` applies them to the calls of a run.
+`turns` applies them to the calls of a run, and `names` refuses a name that the run has used.
 """
