@@ -12,7 +12,7 @@ from msgspec.structs import asdict, replace
 from acemq import __version__
 from acemq._util.aio import run_in_chosen_loop
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, correction, dead_letters, deck, erasure, explain, overview, purging, sending, unbinding
+from acemq.cli import asyncapi, dead_letters, deck, erasure, explain, overview, sending, unbinding
 from acemq.cli.access import BrokerAccess
 from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
@@ -37,9 +37,8 @@ lazy from acemq.ops.messages import looks, queues, replays
 lazy from acemq.ops.messages.dead_letters import force_warning
 lazy from acemq.ops.messages.replays import ReplayRequest
 lazy from acemq.ops.setup import doctor as doctors
-lazy from acemq.ops.setup.apply_outcome import outcome_between
 lazy from acemq.ops.setup.capabilities import table_row
-lazy from acemq.ops.setup.needs import plan_with_needs
+lazy from acemq.ops.setup.topology import outcome_between, plan_with_needs
 lazy from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 
 app = typer.Typer(
@@ -133,8 +132,6 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
 
 
 dlq.registered_commands += dead_letters.commands.registered_commands
-dlq.registered_commands += correction.commands.registered_commands
-dlq.registered_commands += purging.commands.registered_commands
 
 
 # Replaying

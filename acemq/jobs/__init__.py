@@ -1,23 +1,22 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
 lazy from acemq.jobs.admin.dead_jobs import DeadJobs
-lazy from acemq.jobs.admin.history import JobEvent
 lazy from acemq.jobs.admin.queues import Breakers, Queues
-lazy from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
+lazy from acemq.jobs.admin.readers import Audit, JobEvent, JobReader, WorkerReader
 lazy from acemq.jobs.admin.schedules import Schedules
-lazy from acemq.jobs.admin.steps import JobStep
-lazy from acemq.jobs.admin.timeline import TimelineEntry
+lazy from acemq.jobs.admin.timeline import JobStep, TimelineEntry
 lazy from acemq.jobs.blocking import BlockingJobs
 lazy from acemq.jobs.cron import Cron
 lazy from acemq.jobs.formats.saga_log import SagaProgress
 lazy from acemq.jobs.jobs import Jobs
 lazy from acemq.jobs.limits import JobLimits
 lazy from acemq.jobs.sagas import SagaOptions
+lazy from acemq.jobs.tasks.calls import Call, JobIdempotency
 lazy from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware, current_job
 lazy from acemq.jobs.tasks.enqueueing import JobHandle
 lazy from acemq.jobs.tasks.signals import JobWait
 lazy from acemq.jobs.tasks.snooze import JobRestart, JobSnooze
-lazy from acemq.jobs.tasks.task import Call, ConfiguredTask, JobIdempotency, Register, Task
+lazy from acemq.jobs.tasks.task import ConfiguredTask, Register, Task
 lazy from acemq.jobs.tasks.watching import JobUpdate
 lazy from acemq.jobs.values import (
     Acted,

@@ -15,7 +15,8 @@ class PollingParts:
     """One opening of a polling transport. It calls `close` only if `connect` has succeeded."""
 
     def __init__(self, connect: Callable[[], Awaitable[None]], close: Callable[[float], Awaitable[None]]) -> None:
-        self._connect, self._close = connect, close
+        self._connect = connect
+        self._close = close
         self.loop = asyncio.get_running_loop()
         self.is_connected = False
 

@@ -1,13 +1,15 @@
-"""Makes the engines with which acemq connects to a database, and logs their connections in."""
+"""The engines with which acemq connects to a database, including their logins."""
 
+import copy
 import logging
 import ssl
 import sys
 from collections.abc import AsyncGenerator, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, overload
 
+import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
@@ -19,8 +21,7 @@ from acemq._util.urls import parse_number
 from acemq.core.direct_calls import unwatched
 from acemq.core.security import Credentials, CredentialsSource, Tls, check_credentials
 from acemq.core.security.exposure import warn_if_exposed
-from acemq.core.security.handshake import make_tls_context
-from acemq.core.security.url_settings import choose_tls
+from acemq.core.security.tls import choose_tls, make_tls_context
 from acemq.core.transport import NotConnected
 from acemq.errors import AcemqError, ConfigurationError, SecurityError
 
@@ -44,7 +45,8 @@ class Login:
     """Opens connections to a server with the options of its URL, `tls=` and `credentials=`."""
 
     def __init__(self, address: Address, tls: Tls | None, credentials: CredentialsSource | None) -> None:
-        self._address, self._tls = address, tls
+        self._address = address
+        self._tls = tls
         if credentials is None or isinstance(credentials, Credentials):
             self._source = None
         else:
@@ -225,3 +227,27 @@ def connecting() -> Generator[None]:
         else:
             reason = str(error)
         raise ConnectionError(f"no connection could be opened: {reason}") from None
+
+
+# A pool of acemq's own, with the settings of a program's engine
+
+
+@overload
+def with_own_pool(engine: AsyncEngine) -> AsyncEngine: ...
+@overload
+def with_own_pool(engine: sa.Engine) -> sa.Engine: ...
+def with_own_pool(engine: AsyncEngine | sa.Engine) -> AsyncEngine | sa.Engine:
+    """Return an engine with the same options and event listeners, and an empty pool. The caller disposes of it."""
+    if isinstance(engine, AsyncEngine):
+        return AsyncEngine(_copy(engine.sync_engine))
+    return _copy(engine)
+
+
+def _copy(engine: sa.Engine) -> sa.Engine:
+    own: Any = copy.copy(engine)
+    if "_proxied" in vars(own):  # the result of `execution_options()` has its pool in another engine
+        own._proxied = _copy(own._proxied)
+    else:
+        own.pool = engine.pool.recreate()
+    copied: sa.Engine = own
+    return copied

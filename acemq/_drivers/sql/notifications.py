@@ -14,7 +14,7 @@ from acemq._drivers.untraced import stop_tracing
 from acemq._util.aio import Pauses, end_task, mark_as_read, own_lookups, run_to_end
 
 from .driver_connection import is_closed, terminate
-from .own_pool import with_own_pool
+from .engines import with_own_pool
 
 CONNECT_TIMEOUT_SECONDS = 10.0
 PROBE_SECONDS = 20.0
@@ -43,7 +43,10 @@ class PostgresListener:
         on_lost: Callable[[], object] = lambda: None,
     ) -> None:
         """`on_lost` is called when a connection that has listened ends, but not by `stop`."""
-        self._engine, self._channel, self._notify, self._on_lost = engine, channel, notify, on_lost
+        self._engine = engine
+        self._channel = channel
+        self._notify = notify
+        self._on_lost = on_lost
         self._task: asyncio.Task[None] | None = None
         self._unfinished: list[asyncio.Task[None]] = []
         """The latest task and earlier ones, which may need another cancellation."""
@@ -171,7 +174,8 @@ class _SharedConnection:
 
     async def _replace(self, connection: Any, closing: AsyncExitStack) -> None:
         former = self._closing
-        self.connection, self._closing = connection, closing
+        self.connection = connection
+        self._closing = closing
         await run_to_end(former.aclose())
 
     async def _receive(self, connection: Any) -> None:

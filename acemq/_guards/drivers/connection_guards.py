@@ -3,14 +3,13 @@
 Drivers have no listeners, so such a connection gets a subclass that checks who calls it.
 """
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, partial, wraps
 from typing import Any, cast
 from weakref import WeakKeyDictionary
 
-from acemq._guards.drivers.subclasses import Method, wrapping_subclass
 from acemq._guards.resources import is_busy, is_postgresql, shows_transaction
 from acemq._guards.started_work import REFUSED, STARTED_WORK, StartedWork
 from acemq._util.inspection import class_names_of, is_async
@@ -27,6 +26,9 @@ WRITE_LOCKS = (
 IDLE_IN_TRANSACTION = 2
 """This is `PQTRANS_INTRANS` of libpq."""
 
+UNSHARED: set[int] = set()
+"""The ids of the connections on which no other user was seen since their handler failed."""
+
 
 @dataclass
 class Guard:
@@ -39,8 +41,6 @@ class Guard:
 
 
 _GUARDS: WeakKeyDictionary[StartedWork, dict[int, Guard]] = WeakKeyDictionary()
-UNSHARED: set[int] = set()
-"""The ids of the connections on which no other user was seen since their handler failed."""
 
 
 def guard_of(connection: object, work: StartedWork) -> Guard | None:
@@ -76,7 +76,7 @@ def _guarded_class(base: Any, names: frozenset[str]) -> type:
     else:
         checks = {"commit": _commit, **dict.fromkeys(("begin", "close", "cursor", "query", "rollback"), _use)}
     wrappers = {name: partial(_guarded_call, check) for name, check in checks.items()}
-    return wrapping_subclass(base, wrappers, "is_guarded_by_acemq")
+    return _wrapping_subclass(base, wrappers, "is_guarded_by_acemq")
 
 
 def _guarded_call(check: Method, connection: object, bound: Method, /, *args: Any, **options: Any) -> Any:
@@ -149,3 +149,31 @@ def _psycopg_command(guard: Guard, run: Callable[..., Exchange], /, command: obj
         yield from run(b"ROLLBACK")
         raise AcemqError(REFUSED)
     return (yield from run(command, **options))
+
+
+# Subclasses that wrap methods
+
+
+type Method = Callable[..., Any]
+
+
+def _wrapping_subclass(base: type, wrappers: Mapping[str, Method], mark: str) -> type:
+    """Return a subclass that wraps the methods of one object. Unlike attributes, that also works with `__slots__`.
+
+    Each wrapper gets the object, its bound method and the arguments. The subclass has the attribute `mark`.
+    """
+    methods = {name: _wrapped(base, name, each) for name, each in wrappers.items() if hasattr(base, name)}
+    return type(base.__name__, (base,), {"__slots__": (), "__module__": base.__module__, mark: True, **methods})
+
+
+def _wrapped(base: type, name: str, wrapper: Method) -> Method:
+    """The method is looked up at each call, as tracers and tests patch the base class."""
+
+    def call(instance: object, /, *args: Any, **options: Any) -> Any:
+        method = getattr(base, name)
+        return wrapper(instance, method.__get__(instance) if hasattr(method, "__get__") else method, *args, **options)
+
+    async def call_async(instance: object, /, *args: Any, **options: Any) -> Any:
+        return await call(instance, *args, **options)
+
+    return wraps(getattr(base, name))(call_async if is_async(getattr(base, name)) else call)

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any, TypedDict, Unpack, cast
 from django.conf import settings
 
 from acemq._util.checks import check_option_names, check_switch
-from acemq.contrib.django.project import aliases, project_of
+from acemq.contrib.django.entries import aliases
+from acemq.contrib.django.project import project_of
 from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError
@@ -102,7 +103,7 @@ def with_options[T](task: T, **options: Unpack[CallOptions]) -> T:
 
     The given task stays as it is. Other backends ignore the options.
     """
-    from acemq.contrib.django.task_copies import with_call_options  # That module needs Django's task API.
+    from acemq.contrib.django.backend_task import with_call_options  # That module needs Django's task API.
 
     check_option_names("with_options", options, CallOptions.__annotations__)
     return cast("T", with_call_options(checked_task(task, "task.options(…)"), options))

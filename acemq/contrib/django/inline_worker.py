@@ -2,10 +2,10 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from contextvars import Context
 from datetime import UTC, datetime, timedelta
-from typing import cast
+from typing import Any, cast
 from unittest.mock import patch
 
 from asgiref.sync import async_to_sync, sync_to_async
@@ -13,10 +13,10 @@ from django.db import connections
 from msgspec.structs import replace
 
 from acemq._util.aio.threads import call_for_future
-from acemq.contrib.django.autocommit import as_in_autocommit
+from acemq.contrib.django.store import DjangoJobStore
 from acemq.core.clock import MovableClock
 from acemq.errors import StoreError
-from acemq.jobs import JobFilter, JobRecord, Place
+from acemq.jobs import JobFilter, JobRecord, Jobs, Place
 from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.jobs import runtime_of
 from acemq.jobs.schedules.declaring import DeclaredSchedules
@@ -27,8 +27,6 @@ from acemq.jobs.values import Actor, JobEdit, Retention
 from acemq.jobs.worker.handling.threads import HandlerThreads
 from acemq.testing.crashes import Crashes
 from acemq.testing.stepped_worker import SteppedWorker
-lazy from acemq.contrib.django.app_of_test import AppOfTest
-lazy from acemq.contrib.django.project import Project
 lazy from acemq.jobs.stores import JobStore
 
 
@@ -57,20 +55,27 @@ class OffsetClock(MovableClock):
 
 
 def call_inline[T](
-    project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]], app: AppOfTest | None = None
+    jobs: Jobs,
+    store: DjangoJobStore,
+    clock: MovableClock,
+    work: Callable[[JobRuntime], Awaitable[T]],
+    call_in_loop: Callable[[Callable[[], Awaitable[T]]], T] | None = None,
 ) -> T:
-    """The store has all state, so that each call can have a worker of its own, and without an `app` an event loop."""
-    runtime = runtime_of(project.jobs)
+    """Do work on the store from plain code. `call_in_loop` makes the call in the event loop of an `App`.
+
+    The store has all state, so that each call can have a worker of its own, and by default an event loop.
+    """
+    runtime = runtime_of(jobs)
 
     async def call() -> T:
-        async with runtime.replaced(cast("JobStore", project.store), clock):
+        async with runtime.replaced(cast("JobStore", store), clock):
             return await work(runtime)
 
     # A task must not close the connection that the store has borrowed.
-    kept_open = patch.object(connections[project.store.alias], "close", lambda: None)
-    with as_in_autocommit(), kept_open if project.store.is_on_connection_of_test else nullcontext():
-        if app is not None:
-            return app.call(call)
+    kept_open = patch.object(connections[store.alias], "close", lambda: None)
+    with _as_in_autocommit(), kept_open if store.is_on_connection_of_test else nullcontext():
+        if call_in_loop is not None:
+            return call_in_loop(call)
         # A worker has none of the caller's context variables, such as the active language.
         return Context().run(lambda: async_to_sync(call)())
 
@@ -129,3 +134,74 @@ class _ThreadOfCaller(HandlerThreads):
 
     def start(self, call: Callable[[], object]) -> asyncio.Future[object]:
         return asyncio.ensure_future(sync_to_async(call_for_future)(call))
+
+
+# The autocommit of a worker, within the transaction of a test
+
+
+@contextmanager
+def _as_in_autocommit() -> Generator[None]:
+    """Hide the open transactions of this thread from Django, and make savepoints of the new ones.
+
+    A failed statement then undoes only itself, and `on_commit` functions run at the end of the outermost `atomic()`.
+    """
+    with ExitStack() as stack:
+        for database in connections.all(initialized_only=True):
+            if database.in_atomic_block:
+                stack.enter_context(patch.multiple(database, **_Savepoints(database).attributes()))
+        yield
+
+
+class _Savepoints:
+    """Replaces the calls with which one of Django's connections begins and ends transactions."""
+
+    def __init__(self, database: Any) -> None:
+        self._database = database
+
+    def attributes(self) -> dict[str, Any]:
+        database = self._database
+        # Only PostgreSQL ends a transaction at a failed statement.
+        wrappers = [self._execute] if database.vendor == "postgresql" else []
+        found: dict[str, Any] = {
+            "autocommit": True,
+            "in_atomic_block": False,
+            "needs_rollback": False,
+            "commit_on_exit": True,
+            "atomic_blocks": [],
+            "savepoint_ids": [],
+            "run_on_commit": [],
+            "execute_wrappers": [*database.execute_wrappers, *wrappers],
+            "_set_autocommit": self._set_autocommit,
+            "_commit": lambda: self._in_transaction("RELEASE SAVEPOINT", "SAVEPOINT"),
+            "_rollback": lambda: self._in_transaction("ROLLBACK TO SAVEPOINT"),
+            "close": lambda: None,
+        }
+        if database.vendor == "sqlite":
+            found["_start_transaction_under_autocommit"] = lambda: self._set_autocommit(False)
+        return found
+
+    def _set_autocommit(self, autocommit: bool) -> None:
+        if autocommit != self._database.autocommit:
+            self._send("RELEASE SAVEPOINT" if autocommit else "SAVEPOINT")
+
+    def _in_transaction(self, *commands: str) -> None:
+        if not self._database.autocommit:
+            self._send(*commands)
+
+    def _execute(self, execute: Callable[..., object], *statement: object) -> object:
+        if not self._database.autocommit:
+            return execute(*statement)
+        self._send("SAVEPOINT")
+        try:
+            return execute(*statement)
+        except BaseException:
+            self._send("ROLLBACK TO SAVEPOINT")
+            raise
+        finally:
+            self._send("RELEASE SAVEPOINT")
+
+    def _send(self, *commands: str) -> None:
+        """Send the commands past Django's cursor, so that `assertNumQueries` does not count them."""
+        with self._database.wrap_database_errors, closing(self._database.connection.cursor()) as cursor:
+            for command in commands:
+                cursor.execute(f"{command} acemq_{id(self)}")

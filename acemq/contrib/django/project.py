@@ -4,14 +4,14 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
-from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from acemq._util.checks import check_kind
-from acemq.contrib.django.children import set_up_in_children
+from acemq.contrib.django.children import import_in_children
+from acemq.contrib.django.entries import DEFAULT_BACKEND, aliases, entries, options_of
 from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
@@ -19,16 +19,13 @@ from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
-from acemq.jobs.tasks.key_signals import KeySignal
+from acemq.jobs.tasks.signals import KeySignal
+lazy from acemq.contrib.django.declared_tasks import DeclaredTasks
 lazy from acemq.contrib.django.eager import run_at_commit
 lazy from acemq.contrib.django.request_store import RequestStore, without_loop
+lazy from acemq.contrib.django.task_deaths import TaskDeaths
 lazy from acemq.jobs.stores import JobStore
 
-if TYPE_CHECKING:
-    from acemq.contrib.django.declared_tasks import DeclaredTasks
-
-
-DEFAULT_BACKEND = "default"
 _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
 _OF_TASKS = ("retry", "retry_after_crash", "process", "keep_result", "on_death")
@@ -48,12 +45,14 @@ class Project:
             raise ConfigurationError(f"TASKS[{alias!r}] has the unknown option {min(unknown)!r}; known are: {known}")
         if "store" in options and "url" in options:
             raise ConfigurationError(f"TASKS[{alias!r}] has both 'store' and 'url' in its OPTIONS; leave one out")
-        self.alias, self.options = alias, options
+        self.alias = alias
+        self.options = options
         self._imports = check_list("imports", options.get("imports", ()))
         database = options.get("database", DEFAULT_DB_ALIAS)
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
         self.jobs = Jobs(cast("JobStore", self.store), **self._given(_OF_JOBS))
         self._declared: DeclaredTasks | None = None
+        self._deaths: TaskDeaths | None = None
         self._blocking = BlockingJobs(self.jobs)
         runtime_of(self.jobs).enqueue_of_framework = self.enqueue
         runtime_of(self.jobs).signal_of_framework = self.signal_by_key
@@ -65,25 +64,26 @@ class Project:
 
     def is_on(self, option: str) -> bool:
         """Read a switch of eager runs from the present settings, so that a test can override it for all tasks."""
-        value: bool = _entries().get(self.alias, {}).get("OPTIONS", {}).get(option, False)
+        value: bool = options_of(self.alias).get(option, False)
         check_kind(option, value, bool)
         return value
 
     def import_tasks(self) -> None:
         """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
-        set_up_in_children(self.alias)
+        import_in_children(_import_tasks_in_child, self.alias)
         autodiscover_modules("tasks")
         for name in self._imports:
             import_module(name)
         if self.alias in aliases():
             self.declared.add_imported(self._imports)
             with _lock:
-                self.declared.deaths.watch()
+                self._deaths = self._deaths or TaskDeaths(self.jobs, self.declared, self.history)
+                self._deaths.watch()
 
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
         tasks = runtime_of(self.jobs).tasks.values()
-        listed = _entries().get(self.alias, {}).get("QUEUES", ())
+        listed = entries().get(self.alias, {}).get("QUEUES", ())
         return sorted({*listed, *(task.defaults.queue for task in tasks)}) or ["default"]
 
     def unknown_tasks(self, queues: Sequence[str]) -> list[str]:
@@ -93,12 +93,11 @@ class Project:
 
     @property
     def declared(self) -> DeclaredTasks:
-        """The tasks of `django.tasks`."""
+        """The tasks of `django.tasks`. Only they need Django's task API, so they are loaded at their first use."""
         if self._declared is None:
-            from acemq.contrib.django.declared_tasks import DeclaredTasks  # That module needs Django's task API.
-
+            make = partial(DeclaredTasks, import_tasks=self.import_tasks, find_in_child=_find_call_in_child)
             with _lock:
-                self._declared = self._declared or DeclaredTasks(self, self._given(_OF_TASKS))
+                self._declared = self._declared or make(self.alias, self.jobs, self.store, self._given(_OF_TASKS))
         return self._declared
 
     @property
@@ -198,22 +197,13 @@ def project_for(alias: str, options: Mapping[str, Any]) -> Project:
 def project_of(backend: str) -> Project:
     """Return the project of an alias in `TASKS`. The default one needs no entry, and may be that of another backend."""
     if backend in aliases():
-        return project_for(backend, _entries()[backend].get("OPTIONS", {}))
+        return project_for(backend, options_of(backend))
     if backend != DEFAULT_BACKEND:
         raise ConfigurationError(
             f"TASKS has no entry {backend!r} with the BACKEND 'acemq.contrib.django.TaskBackend'; "
             f"add it, or name one of: {', '.join(aliases()) or DEFAULT_BACKEND}"
         )
     return project_for(backend, {})
-
-
-def aliases() -> list[str]:
-    """Return the aliases in `TASKS` whose backend is that of acemq."""
-    if not _entries():
-        return []
-    from acemq.contrib.django.backend import TaskBackend  # That module needs Django's task API.
-
-    return [alias for alias, entry in _entries().items() if issubclass(import_string(entry["BACKEND"]), TaskBackend)]
 
 
 def projects() -> list[Project]:
@@ -226,8 +216,17 @@ def main_project() -> Project:
     return project_of(DEFAULT_BACKEND) if DEFAULT_BACKEND in aliases() else projects()[0]
 
 
-def _entries() -> Mapping[str, Mapping[str, Any]]:
-    return getattr(settings, "TASKS", {})
+def _import_tasks_in_child(backend: str) -> None:
+    project = project_of(backend)
+    project.store.watch_connections()
+    project.import_tasks()
+
+
+def _find_call_in_child(alias: str, module: str, name: str) -> Callable[..., Any]:
+    declared = project_of(alias).declared
+    import_module(module)
+    declared.add_imported([module])
+    return declared.by_name[name].job_task.function
 
 
 def _call_by_path(path: str, *args: object) -> object:

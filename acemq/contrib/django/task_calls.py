@@ -4,7 +4,6 @@ import json
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial
-from importlib import import_module
 from typing import Any, cast
 
 from asgiref.sync import sync_to_async
@@ -17,6 +16,7 @@ from acemq.contrib.django.store import JobAtomic
 from acemq.contrib.django.task_results import ended, running_result
 from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
 from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import SystemClock
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
@@ -29,7 +29,6 @@ from acemq.jobs.worker.guards.atomic_blocks import AtomicWatch
 from acemq.jobs.worker.handling.job_run import JobRun
 from acemq.jobs.worker.once.task import run_as_task
 from acemq.jobs.worker.settling.failures import decide, is_unreadable
-lazy from acemq.contrib.django.project import project_of
 lazy from acemq.jobs.worker.once.claim import JobFunction
 
 log = logging.getLogger("acemq")
@@ -45,6 +44,8 @@ def as_json(value: object) -> Any:
 
 class _Call:
     job_task: JobTask[..., Any]
+    find_in_child: Callable[[str, str, str], Callable[..., Any]]
+    """Finds this call in a child process, by the alias of its backend, its module and its name."""
     once: JobFunction | None = None
     has_chosen_retry = False
 
@@ -57,7 +58,7 @@ class _Call:
         self.__qualname__ = task.func.__qualname__
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
-        return _in_child_process, (self._alias, self._task.func.__module__, self.job_task.name)
+        return self.find_in_child, (self._alias, self._task.func.__module__, self.job_task.name)
 
     def _arguments(self, result: TaskResult, args: list[Any]) -> list[Any]:
         return [TaskContext(task_result=result), *args] if self._task.takes_context else args
@@ -95,7 +96,7 @@ class _Call:
             outcome = None if run.is_suspended else run.decide(value)
         else:
             task = self.job_task.hiding(run.call.job) if isinstance(run, ChildRun) else self.job_task
-            outcome = decide(FencedId(job.id, job.fence), value, task, job.attempt, job.cancelled)
+            outcome = decide(FencedId(job.id, job.fence), value, task, job.attempt, job.cancelled, SystemClock())
         if is_unreadable(outcome):  # The job may be left for another build. If it dies, `TaskDeaths` reports that.
             outcome = None
         if not isinstance(value, BaseException) or (shown := task.report.shown(value)) is value:
@@ -175,10 +176,3 @@ class AsyncTaskCall(_Call):
             raise
         await sync_to_async(self._finished)(job, result, value)
         return value
-
-
-def _in_child_process(alias: str, module: str, name: str) -> Callable[..., Any]:
-    declared = project_of(alias).declared
-    import_module(module)
-    declared.add_imported([module])
-    return declared.by_name[name].job_task.function

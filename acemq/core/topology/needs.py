@@ -1,4 +1,4 @@
-"""The topics, groups and rights that a service needs on a broker which another team runs."""
+"""A topology in the terms of a broker with topics: their names, and what a service needs if another team runs it."""
 
 from collections.abc import Mapping
 from typing import Literal
@@ -30,3 +30,16 @@ class Needs(msgspec.Struct, frozen=True, kw_only=True):
     groups: tuple[str, ...]
     rights: tuple[NeededRight, ...]
     """They suffice once the topics exist."""
+
+
+class TopicNames(msgspec.Struct, frozen=True, kw_only=True):
+    """The topics and groups that stand for queues and exchanges, as other programs see them.
+
+    An ordered queue has one topic.
+    """
+
+    of_queues: Mapping[str, str]
+    of_exchanges: Mapping[str, str]
+    groups: Mapping[str, str]
+    """The consumer group of each queue that has its own."""
+    routing_key_header: str

@@ -11,8 +11,7 @@ from starlette.responses import Response
 
 from acemq.core.envelope import replayed_at
 from acemq.deck.acts.bulk import FORCE, BulkAct
-from acemq.deck.acts.conflicts import PresentValue
-from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.acts.single import ActForm, FormInput, PresentValue, SingleAct
 from acemq.deck.addresses import address, packed
 from acemq.deck.fields import FormFields, WrongField, blaming
 from acemq.deck.formats import cut, cut_error, sentence
@@ -23,11 +22,11 @@ from acemq.engine.connection import runtime_of
 from acemq.errors import ConfigurationError
 from acemq.ops.base.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.corrections import Correction
-from acemq.ops.facts import MAX_BODY_BYTES, format_body
 from acemq.ops.messages import bulk_messages
 from acemq.ops.messages.bodies import unknown_fields_text
 from acemq.ops.messages.bulk_messages import MessageSelection
 from acemq.ops.messages.dead_letters import DeadLetter
+from acemq.ops.messages.excerpts import MAX_BODY_BYTES, format_body
 from acemq.ops.messages.references import fingerprint_in, id_in
 
 _UNCHECKED = "This Deck does not have the handler, so it cannot check the fields. That of the handler's service can."

@@ -3,14 +3,14 @@
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from hashlib import blake2b
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import msgspec
+from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
 from acemq.control.messages import HaltStatus
 from acemq.deck.access import Role
-from acemq.deck.acts.conflicts import PresentValue
 from acemq.deck.addresses import with_query
 from acemq.deck.fields import FormFields, WrongField
 from acemq.deck.problems import Trouble, trouble_of
@@ -70,7 +70,7 @@ class SingleAct(msgspec.Struct, frozen=True):
 
 
 def request_id_of(fields: FormFields) -> str | None:
-    """An operator who goes back to a form and changes it wants another job."""
+    """Return the id of a form's request. An operator who goes back to a form and changes it wants another job."""
     if not fields.text("form"):
         return None
     return f"deck-{blake2b(ascii(sorted(fields.given.items())).encode(), digest_size=16).hexdigest()}"
@@ -105,3 +105,27 @@ async def carry_out(act: SingleAct, visit: Visit) -> Response:
 def check_words(visit: Visit, words: str) -> None:
     if (visit.fields.text("confirm") or "").split() != words.split():
         raise WrongField("confirm", "These are not the words that confirm it. Nothing was changed.")
+
+
+class PresentValue(NamedTuple):
+    """The value that a form would replace. It keeps the form from overwriting one that its operator has not seen.
+
+    The address of the form has the version that it has shown, and keeps it through errors and the browser's Back. If
+    the value has changed since, the page shows the present one with a box. A tick in that box sends the present
+    version, which overrides the address.
+    """
+
+    text: str
+    version: str
+    field: str
+    """The field that carries the version."""
+    seen: str | None
+    """The version that the form has shown. `None`: the form is opened now."""
+
+    @property
+    def is_unseen(self) -> bool:
+        return self.seen not in (None, self.version)
+
+    def check_seen(self) -> None:
+        if self.is_unseen:
+            raise HTTPException(409, "This has changed since you opened the form. Nothing was saved.")

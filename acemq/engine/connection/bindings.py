@@ -11,8 +11,9 @@ from functools import partial
 from acemq._util.checks import check_switch
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
+from acemq.core.optional_parts import ListsBindings, Unbinding
 from acemq.core.topology import NOT_COMPARED, Binding, Finding, Topology, check_key, check_name, matches
-from acemq.core.transport import Kind, ListsBindings, Transport, Unbinding
+from acemq.core.transport import Kind, Transport
 
 UNBIND_TIMEOUT = timedelta(seconds=30)
 
@@ -118,7 +119,9 @@ def _fits_any(bindings: Iterable[Binding], kind: object, key: str) -> bool:
 
 
 def _undeclared_text(binding: Binding) -> str:
-    queue, exchange, key = binding.queue, binding.exchange, binding.key
+    queue = binding.queue
+    exchange = binding.exchange
+    key = binding.key
     return (
         f"queue {queue!r} has a binding to {exchange!r} on {key!r}, which this program does not declare. A "
         "subscription parks those events, and other consumers handle them. A newer build may need the binding. If no "

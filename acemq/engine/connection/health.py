@@ -1,4 +1,4 @@
-"""Health of a connection and its parts. They are checked in parallel, within a time limit, and change nothing."""
+"""Health of a connection, part by part. The parts are checked in parallel, within a time limit, and change nothing."""
 
 import asyncio
 import inspect
@@ -10,10 +10,12 @@ from typing import Any, Literal
 
 import msgspec
 
+from acemq._util.dicts import drop_oldest
 from acemq._util.durations import duration_text
 from acemq._util.urls import without_secrets
 from acemq.core.clock import Clock
-from acemq.core.transport import Phase, SubscriptionPhase, TimedOut, Transport, TransportError
+from acemq.core.topology import SCHEDULE_QUEUE
+from acemq.core.transport import Depth, Outgoing, Phase, SubscriptionPhase, TimedOut, Transport, TransportError
 from acemq.engine.connection.blocked_loop import BlockedLoop
 from acemq.engine.connection.stats import DepthCache
 from acemq.engine.consuming.any_consumer import AnyConsumer
@@ -37,6 +39,15 @@ REFUSAL_LIMIT = timedelta(seconds=1)
 _NOWHERE = "acemq.health"
 """Name of a queue that is never declared. Asking for it makes the broker answer and creates nothing."""
 _SEVERITY: dict[Status, int] = {"up": 0, "degraded": 1, "down": 2}
+
+
+_DELAY_PART = "delayed messages"
+NO_SCHEDULER_TEXT = "no scheduler delivers delayed messages"
+MAX_FAILING_DESTINATIONS = 10_000
+_COUNT_SECONDS = 0.5
+"""Longest wait for the depth of the scheduler's queue."""
+FAILURE_SHOWN_SECONDS = 30.0
+"""After this time without a further failure, the message is with another scheduler, which reports or delivers it."""
 
 
 class HealthPart(msgspec.Struct, frozen=True):
@@ -77,8 +88,12 @@ class Checks:
         progress: StallDetector,
         blocked_loop: BlockedLoop,
     ) -> None:
-        self._transport, self._depths, self._clock, self._consumers = transport, depths, clock, consumers
-        self._progress, self._blocked_loop = progress, blocked_loop
+        self._transport = transport
+        self._depths = depths
+        self._clock = clock
+        self._consumers = consumers
+        self._progress = progress
+        self._blocked_loop = blocked_loop
         self._own: dict[str, Check] = {}
         self._servers: dict[str, str] = {}
         self._waiting_since: dict[AnyConsumer, float] = {}
@@ -258,7 +273,7 @@ class Checks:
 
 
 def _is_listed(consumer: AnyConsumer) -> bool:
-    """An `App` opens its scheduler while it runs, and that moment is no trouble."""
+    """Whether a consumer has a part. An `App` opens its scheduler while it runs, and that moment is no trouble."""
     if consumer.state is ConsumerState.STARTING:
         return not isinstance(consumer, InternalConsumer)
     return consumer.state is not ConsumerState.CLOSED
@@ -292,3 +307,75 @@ def _part(name: str, task: asyncio.Future[Any]) -> HealthPart:
         return HealthPart(name, "down", f"the check returned {type(part).__name__}, expected HealthPart")
     detail = without_secrets(part.detail)
     return HealthPart(name, part.status, detail or ("" if part.status == "up" else "no detail given"))
+
+
+# The diagnostic and the health text of a connection whose event loop is blocked.
+
+
+# Delayed messages
+
+
+class _DeliveryFailure(msgspec.Struct, frozen=True):
+    text: str
+    first_at: float
+    last_at: float
+
+
+class DelayHealth:
+    """The part of the health that tells whether a scheduler runs, and reaches the destinations of delayed messages.
+
+    It appears only once the connection has to do with delayed messages.
+    """
+
+    def __init__(self, checks: Checks, depths: DepthCache, clock: Clock) -> None:
+        self._checks = checks
+        self._depths = depths
+        self._clock = clock
+        self._failures: dict[tuple[str, str], _DeliveryFailure] = {}
+
+    def begin(self) -> None:
+        """Add the part to the health. Idempotent."""
+        if not self._checks.has(_DELAY_PART):
+            self._checks.add(_DELAY_PART, self._check, asks="the broker")
+
+    def note_failure(self, copy: Outgoing, text: str) -> bool:
+        """Note that a copy did not reach its destination. Return whether it is the first since one has."""
+        self.begin()
+        now = self._clock.monotonic()
+        place = copy.exchange, copy.routing_key
+        earlier = self._failures.pop(place, None)
+        self._failures[place] = _DeliveryFailure(text, now if earlier is None else earlier.first_at, now)
+        drop_oldest(self._failures, keep=MAX_FAILING_DESTINATIONS)
+        return earlier is None
+
+    def note_success(self, copy: Outgoing) -> None:
+        self._failures.pop((copy.exchange, copy.routing_key), None)
+
+    def failing_for(self, copy: Outgoing) -> timedelta:
+        failure = self._failures.get((copy.exchange, copy.routing_key))
+        return timedelta() if failure is None else timedelta(seconds=failure.last_at - failure.first_at)
+
+    async def _check(self) -> HealthPart:
+        latest = next(reversed(self._failures.values()), None)
+        if latest is not None and self._clock.monotonic() - latest.last_at < FAILURE_SHOWN_SECONDS:
+            return HealthPart(_DELAY_PART, "degraded", latest.text)
+        try:
+            async with asyncio.timeout(_COUNT_SECONDS):
+                unserved = count_unserved(await self._depths.of(SCHEDULE_QUEUE))
+        except (AcemqError, TimeoutError) as error:
+            # The user may lack the right to count. A broker that is away shows in the part of the connection.
+            return HealthPart(_DELAY_PART, "up", f"{SCHEDULE_QUEUE} could not be counted: {str(error) or 'no answer'}")
+        return (
+            HealthPart(_DELAY_PART, "degraded", unserved_text(unserved)) if unserved else HealthPart(_DELAY_PART, "up")
+        )
+
+
+def count_unserved(control_queue: Depth | None) -> int:
+    """Return how many messages wait in the control queue while no scheduler reads it."""
+    if control_queue is None or control_queue.consumers or control_queue.held:
+        return 0
+    return control_queue.ready
+
+
+def unserved_text(count: int) -> str:
+    return f"{NO_SCHEDULER_TEXT}, and {SCHEDULE_QUEUE} has {count:,}; run an App whose user may read that queue"

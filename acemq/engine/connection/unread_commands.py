@@ -10,7 +10,8 @@ from typing import Any
 
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock, sleep
-from acemq.core.transport import FindsUnread, Transport
+from acemq.core.optional_parts import FindsUnread
+from acemq.core.transport import Transport
 from acemq.errors import AcemqError
 
 log = logging.getLogger("acemq")
@@ -23,7 +24,9 @@ class UnreadCommands:
     def __init__(
         self, transport: Transport, clock: Clock, run_background: Callable[[Coroutine[Any, Any, None], str], object]
     ) -> None:
-        self._transport, self._clock, self._run_background = transport, clock, run_background
+        self._transport = transport
+        self._clock = clock
+        self._run_background = run_background
         self._watched: set[str] = set()
 
     def watch(self, queue: str) -> None:

@@ -14,13 +14,12 @@ from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_d
 from acemq.core.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import IN_BATCH, Message, current_message
+from acemq.core.optional_parts import DividesTopics, Measures
 from acemq.core.topology import SCHEDULE_QUEUE, check_key, lane_queues_of
 from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import (
     AmqpProperties,
     Capabilities,
-    DividesTopics,
-    Measures,
     MessageRefused,
     MessageTooLarge,
     Outgoing,
@@ -30,9 +29,15 @@ from acemq.core.transport import (
 )
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.publishing import delay_queues, delays
-from acemq.engine.publishing.checks import check_destination, check_envelope_options, check_values
 from acemq.engine.publishing.delays import DelayMethod
-from acemq.engine.publishing.options import PublishOptions, delay_of, without_options
+from acemq.engine.publishing.options import (
+    PublishOptions,
+    check_destination,
+    check_envelope_options,
+    check_values,
+    delay_of,
+    without_options,
+)
 from acemq.engine.publishing.public_errors import publish_error
 from acemq.engine.publishing.read_back import ReadBack
 from acemq.errors import CapabilityError, ConfigurationError

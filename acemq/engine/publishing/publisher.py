@@ -1,10 +1,12 @@
-"""`Publisher`: publishes payloads of one class to one destination."""
+"""`Publisher`, and the protocol `Destination` by which an outbox sends to it or to a pattern."""
 
 from collections.abc import Iterable
-from typing import Unpack
+from typing import Protocol, Unpack
+
+import msgspec
 
 from acemq._util.builders import needs_await
-from acemq.engine.publishing.destination import MessageAddress
+from acemq.core.headers import Headers
 from acemq.engine.publishing.encoding import Encoder
 from acemq.engine.publishing.options import PublishOptions
 from acemq.engine.publishing.producer import Producer
@@ -18,7 +20,10 @@ class Publisher[T]:
     def __init__(
         self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions, payload: object = object
     ) -> None:
-        self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
+        self._producer = outbound
+        self._exchange = exchange
+        self._routing_key = routing_key
+        self._options = options
         # A consumer may read another class than the publisher's, such as one of its subclasses.
         self._declared = DeclaredClasses(payload, only_warns=True)
 
@@ -49,3 +54,31 @@ class Publisher[T]:
 
     def _with(self, options: PublishOptions) -> PublishOptions:
         return {**self._options, **options} if options else self._options
+
+
+class MessageAddress(msgspec.Struct, frozen=True):
+    """The destination and the options of one message."""
+
+    exchange: str
+    routing_key: str
+    options: PublishOptions
+    key: str | bytes | None = None
+    """Messages with this key keep their order."""
+    target: str | None = None
+    """The kind of destination that the sender expects. See `acemq.patterns.base.targets`."""
+    reserved_headers: Headers = {}
+    """Headers that the pattern adds to those of the envelope."""
+    declared: DeclaredClasses | None = None
+    """The payload classes of the destination."""
+    record_id: str | None = None
+    """The id of its outbox record. `None`: that of the message."""
+
+
+class Destination[T](Protocol):
+    """An object that knows where its payloads go: an ordered queue, a pipeline, a stream, a bus or a publisher."""
+
+    def address_of(
+        self, payload: T, key: str | bytes | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
+        """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
+        ...

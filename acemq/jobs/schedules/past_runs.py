@@ -16,13 +16,12 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.values import Cursor
 from acemq.jobs.values.schedules import NewOccurrence, Occurrence, ScheduleRecord, Tick
 
-_MICROSECOND = timedelta.resolution
 _EARLIEST = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def check_past_due(record: ScheduleRecord, at: datetime, now: datetime) -> None:
     cron = cron_of(record)
-    if not _EARLIEST < at <= now or not cron.count(at - _MICROSECOND, at):
+    if not _EARLIEST < at <= now or not cron.count(at - timedelta.resolution, at):
         latest = cron.last(now - timedelta(days=366), now)
         example = f", such as {latest.astimezone(cron.tzinfo).isoformat()}" if latest else ""
         raise ConfigurationError(
@@ -70,7 +69,7 @@ async def pass_made_up(store: JobStore, name: str, node: str) -> None:
 
 async def _recorded(store: JobStore, name: str, scope: str, at: datetime) -> list[Occurrence]:
     found: list[Occurrence] = []
-    after: Cursor | None = Cursor(at + _MICROSECOND, "")
+    after: Cursor | None = Cursor(at + timedelta.resolution, "")
     while after is not None and after.at >= at:
         page = await store.occurrences(name, after, PAGE_LIMIT)
         found += [each for each in page.rows if (each.due_at, each.scope) == (at, scope)]

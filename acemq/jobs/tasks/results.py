@@ -19,8 +19,7 @@ from acemq.codec.changes import CONVERSION_ADVICE, Change, find_changes, warn_of
 from acemq.codec.class_parts import is_model, is_record
 from acemq.codec.defaults import candidates_of
 from acemq.codec.foreign_classes import writing_paths
-from acemq.codec.loose_places import are_alike, places_for, restored
-from acemq.codec.loose_texts import with_texts
+from acemq.codec.loose_places import are_alike, places_for, restored, with_texts
 from acemq.core.ack import Ack
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.formats.notes import Stamp
@@ -345,3 +344,23 @@ def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
     fields += [("type", str, ""), ("places", str, ""), ("converted", tuple[str, ...], ())]
     fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))
+
+
+class _Result(msgspec.Struct):
+    result: Any = None
+    stamp: str = ""
+
+
+class RecordReader:
+    """Reads a step's record into JSON types, without its annotation. The reader may lack the program's classes."""
+
+    def __init__(self, codecs: Codecs) -> None:
+        self._reader: Reader[_Result] = Reader(codecs, _Result)
+
+    def read(self, entry: EncodedResult) -> tuple[Any, Stamp | None]:
+        """Return the value and its stamp. Both are `None` if the codec cannot read the record."""
+        try:
+            record = self._reader.read(*from_stored(entry.payload, entry.content_type))
+        except DecodeError:
+            return None, None
+        return record.result, msgspec.json.decode(record.stamp, type=Stamp) if record.stamp else None

@@ -1,4 +1,4 @@
-"""Calls of a store that may be away."""
+"""Calls of a store that may be unreachable."""
 
 import logging
 import random
@@ -11,7 +11,6 @@ from acemq.errors import StoreError, StoreUnavailableError
 
 log = logging.getLogger("acemq")
 
-
 TRIES = 3
 _FIRST_SECONDS = 0.5
 _LONGEST_SECONDS = 30.0
@@ -22,7 +21,9 @@ class Outages:
     """Tracks which loops of a worker get no response from the store. It reports one outage for all of them."""
 
     def __init__(self, store: str, clock: Clock, report: Reporter) -> None:
-        self._store, self._clock, self._report = store, clock, report
+        self._store = store
+        self._clock = clock
+        self._report = report
         self._reported_at = 0.0
         self.errors: dict[str, StoreError] = {}
         """The last error of each step that fails. A store may take heartbeats and refuse settlements."""

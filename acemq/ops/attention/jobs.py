@@ -1,4 +1,7 @@
-"""Entries about dead jobs, job queues and circuit breakers. Each read is bounded, however many jobs have ended."""
+"""Entries about a job store. Each read is bounded, however many jobs have ended.
+
+They name dead jobs, queues, circuit breakers, schedules, sagas, and jobs that wait for another build.
+"""
 
 import asyncio
 from collections import Counter
@@ -9,19 +12,20 @@ from itertools import starmap
 from msgspec.structs import replace
 
 from acemq._util.durations import duration_text
+from acemq.core.builds import AWAITS_BUILD
 from acemq.jobs import Jobs, Place
+from acemq.jobs.formats.builds import LEFT_JOBS, BuildWait
 from acemq.jobs.formats.saga_log import is_saga
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.stores import JobStore
-from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.stores.sagas import HALF_DONE_FAULT
 from acemq.jobs.tasks.breaker_aliases import follower_of
 from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
 from acemq.jobs.values.lag import LATE_AFTER, lag_of
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
-from acemq.ops.attention.left_jobs import left_findings
 from acemq.ops.attention.schedules import CONCURRENT_READS, ScheduleCheck, check_schedule
 from acemq.ops.attention.stalled_jobs import stalled_findings
 from acemq.ops.base.sources import read_parts
@@ -38,9 +42,16 @@ MAX_CHECKED_JOBS = 50
 MAX_JOBS_READ_FOR_GROUPS = 10_000
 MAX_NAMED_GROUPS = 3
 
+MAX_AUDIT_RECORDS = 50
+RECENTLY_LEFT = timedelta(minutes=5)
+"""A worker repeats its record within this time, so an old deploy costs no reads."""
+
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
-    """A part that fails, or is not read in time, is named in an entry `unknown`."""
+    """Return the entries about a job store.
+
+    A part that fails, or is not read in time, is named in an entry `unknown`.
+    """
     store = await opened_store(jobs)
     await store.check()
     now = await store.now()
@@ -151,7 +162,10 @@ def step_for_fault(fault: Fault) -> NextStep:
 
 
 def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:
-    """A queue that is held or has no worker is also late. Only the cause gets an entry."""
+    """Return the entries about a job queue.
+
+    A queue that is held or has no worker is also late. Only the cause gets an entry.
+    """
     name = queue.name
     lag = lag_of(queue, now).runnable
     taken = queue.fetched + queue.running
@@ -206,7 +220,7 @@ def _breaker_entry(breaker: BreakerState) -> Entry:
 
 
 async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
-    """They are listed at any age."""
+    """Return the entries about sagas, which are listed at any age."""
     marked = await jobs.store.page(Place.DEAD, JobFilter(fault=HALF_DONE_FAULT), None, MAX_CHECKED_JOBS)
     newest = await jobs.store.page(Place.DEAD, JobFilter(), None, MAX_CHECKED_JOBS)
     # Versions without sagas bury a cancelled one without that fault.
@@ -222,3 +236,21 @@ async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
             age = max(now - (job.finished_at or now), timedelta())
             entries.append(Entry("job store", "half done", job.id, detail, NextStep("jobs show", (job.id,)), age))
     return Findings(tuple(entries))
+
+
+async def left_findings(store: JobStore, now: datetime) -> Findings:
+    """Return the entries about jobs that wait for a build that can do them.
+
+    Workers name some of them in the audit. Each task has one entry, with one of its jobs.
+    """
+    entries: dict[str, Entry] = {}
+    for record in (await store.audit(None, MAX_AUDIT_RECORDS, LEFT_JOBS)).rows:
+        if record.detail in entries or not record.sample or now - record.at > RECENTLY_LEFT:
+            continue
+        job = await store.get(record.sample[0])
+        if job is not None and not job.finished_at and (wait := BuildWait.after(await store.attempts(job.id))):
+            detail = f"a job of {job.task} {AWAITS_BUILD}: {quoted(wait.cause)}"
+            age = max(now - wait.since, timedelta())
+            step = NextStep("jobs show", (job.id,))
+            entries[job.task] = Entry("job store", "stalled", job.id, detail, step, age, quoted(wait.cause))
+    return Findings(tuple(entries.values()))

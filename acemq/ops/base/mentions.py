@@ -1,17 +1,24 @@
-"""Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address."""
+"""Finds the field in which a message, a job or an outbox record mentions a value, such as a person's address.
+
+A Protobuf body is split into its fields without its class, so those that a service's class lacks are found, too.
+"""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import cast
+from importlib import import_module
+from typing import Any, cast
 
 from acemq.codec import Codecs, Reader
+from acemq.codec.protobuf import ProtobufCodec, split_place
 from acemq.errors import ConfigurationError, DecodeError
 from acemq.jobs.tasks.arguments import from_stored
-from acemq.ops.base.protobuf_fields import fields_in, has_protobuf, is_text
 
 MIN_CHARACTERS = 4
 MIN_DIGITS = 8
+
+MAX_PROTOBUF_DEPTH = 100
+"""Protobuf itself reads no deeper."""
 
 
 class Mention:
@@ -62,7 +69,7 @@ class PayloadReader:
 
     def __init__(self, *codecs: Codecs) -> None:
         self._readers = [Reader(each, object) for each in (*codecs, Codecs.default())]
-        self._of_protobuf = [(each, Reader(each, object)) for each in codecs if has_protobuf(each)]
+        self._of_protobuf = [(each, Reader(each, object)) for each in codecs if _has_protobuf(each)]
         self.unreadable = 0
         """The number of payloads that were neither decoded nor plain text."""
 
@@ -71,14 +78,14 @@ class PayloadReader:
             with suppress(DecodeError):
                 if not isinstance(value := await reader.read_async(body, content_type), bytes):
                     return value
-        if content_type is None and is_text(body):
+        if content_type is None and _is_text(body):
             return body
         for codecs, reader in self._of_protobuf:
             with suppress(DecodeError):
                 is_meant = codecs.can_decode(content_type)
-                if is_meant and (fields := fields_in(await reader.unwrapped(body, content_type))) is not None:
+                if is_meant and (fields := _fields_in(await reader.unwrapped(body, content_type))) is not None:
                     return fields
-        if not is_text(body):
+        if not _is_text(body):
             self.unreadable += 1
         return body
 
@@ -88,3 +95,51 @@ class PayloadReader:
             return await self.read(*from_stored(payload, content_type))
         except DecodeError:
             return payload
+
+
+# Protobuf bodies
+
+
+def _has_protobuf(codecs: Codecs) -> bool:
+    """Whether one of the codecs reads Protobuf, also within an encryption."""
+    return codecs.reads_protobuf or any(isinstance(each.without_io, ProtobufCodec) for each in codecs.acemq_ciphers)
+
+
+def _fields_in(body: bytes) -> list[object] | None:
+    """Return the values of all fields, also of nested messages. `None`: the body is not Protobuf."""
+    try:
+        fields = _split(split_place(body)[1] if body.startswith(b"\0") else body)
+    except ValueError:
+        return None
+    return None if fields is None else list(_values(fields, 0))
+
+
+def _is_text(body: bytes) -> bool:
+    return "".join(body.decode(errors="surrogateescape").split()).isprintable()
+
+
+def _values(fields: Any, depth: int) -> Iterator[object]:
+    for data in (each.data for each in fields):
+        if isinstance(data, int | bytes):
+            yield data
+            nested = None if isinstance(data, int) or _begins_with_word(data) else _split(data)
+        else:
+            nested = data  # a group of proto2
+        if nested is not None and depth < MAX_PROTOBUF_DEPTH:
+            yield from _values(nested, depth + 1)
+
+
+def _begins_with_word(data: bytes) -> bool:
+    """A text may happen to be valid Protobuf. If it were split, the end of another address could count as a field.
+
+    A nested message may happen to be text, too. The tag of its field 1 is a line break.
+    """
+    return _is_text(data) and data.decode()[:1].isalnum()
+
+
+def _split(message: bytes) -> Any:
+    try:
+        parsed = import_module("google.protobuf.empty_pb2").Empty.FromString(message)
+    except import_module("google.protobuf.message").DecodeError:
+        return None
+    return import_module("google.protobuf.unknown_fields").UnknownFieldSet(parsed)

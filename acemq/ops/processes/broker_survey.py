@@ -12,17 +12,17 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
+from acemq.core.optional_parts import FindsUnread, KnowsBindings
 from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.core.topology.names import DEAD_LETTER_SUFFIXES, dead_letter_queue_of, ordered_queue_of, parked_queue_of
-from acemq.core.transport import FindsUnread, KnowsBindings, QueueUnavailable, TimedOut, TransportError
+from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
 from acemq.engine.connection import runtime_of
-from acemq.engine.connection.delay_health import count_unserved
+from acemq.engine.connection.health import count_unserved
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
 from acemq.jobs.values.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops.base.sources import Reading, Sources, SourceStatus, extra_seconds_of, read_each, reason_of
-from acemq.ops.messages.depths import DepthReader
-from acemq.ops.messages.queues import MAX_QUEUES, consumed_queues, queues_named, topic_readers
+from acemq.ops.messages.queues import MAX_QUEUES, DepthReader, consumed_queues, queues_named, topic_readers
 from acemq.ops.processes.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.processes.held_keys import HeldKeys, read_held_keys
 from acemq.ops.processes.queue_activity import consumers_by_queue

@@ -9,12 +9,12 @@ from datetime import timedelta
 import pytest
 
 from acemq._util.inspection import implements
+from acemq.core.optional_parts import OpensAtOnce
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     AccessDenied,
     ApplyMode,
     NotConnected,
-    OpensAtOnce,
     Phase,
     Published,
     Settled,
@@ -25,7 +25,7 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.testing.conformance.hooks import ZERO, Hooks
-from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.runner import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
 
 IMMEDIATE_SECONDS = 0.1

@@ -10,11 +10,11 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, NamedTuple, cast
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Binding, ExchangeKind
-from acemq.core.transport import Unbinding
 from acemq.errors import CapabilityError, TopologyError
 
-from .limits import ILLEGAL_CHARACTER
+from .capabilities import ILLEGAL_CHARACTER
 
 KEY = "acemq.key"
 TAIL = "acemq.tail"

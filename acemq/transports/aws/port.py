@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
+from acemq.core.optional_parts import Unbinding
 from acemq.core.topology import Topology
 from acemq.core.transport import (
     ApplyMode,
@@ -22,27 +23,23 @@ from acemq.core.transport import (
     Settlement,
     Sink,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import CapabilityError
-from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
-from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
-from acemq.transports.base.options import check_lease
+from acemq.transports.base.options import check_lease, check_mode, check_pull, check_subscription
+from acemq.transports.base.subscription import report_stale
 from acemq.transports.base.topology import with_dead_letter_queues
 
-from .attributes import check_queues
 from .capabilities import OF_NEW_QUEUE, OF_NEW_TOPIC, max_receives
 from .envelope import write_message
 from .options import AwsOptions
 from .parts import AwsParts
 from .publish import refused
 from .readers import live_readers, show_reader
-from .receive import SqsPull
 from .reconnector import server_name
-from .redrive import warning_for
+from .settle import warning_for
 from .subscription import SqsSubscription
-from .topology import counts_of
+from .topology import check_queues, counts_of
 
 log = logging.getLogger("acemq.aws")
 
@@ -151,7 +148,7 @@ class AwsTransport(LifeCycle[AwsParts]):
         if (limit := max_receives(target.attributes)) is not None and queue not in self._warned_queues:
             self._warned_queues.add(queue)
             log.warning("%s", warning_for(target, limit))
-        subscription = SqsSubscription(self._require_open(), queue, sink, prefetch=prefetch, lease=lease)
+        subscription = self._require_open().subscribe(queue, sink, prefetch=prefetch, lease=lease)
         if queue in parts.topology.declared and queue.endswith(".0"):
             parts.server.track(show_reader(parts.server, target.address, subscription.ended))
         return subscription
@@ -166,7 +163,7 @@ class AwsTransport(LifeCycle[AwsParts]):
     ) -> Sequence[Delivery]:
         parts = self._require_open()
         wait, lease = check_pull(most, wait, lease)
-        return await SqsPull(parts, queue, most, wait, lease).run()
+        return await parts.pull(queue, most, wait, lease)
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is None:

@@ -1,4 +1,9 @@
-"""Settles deliveries and renews their leases: deletes messages, and changes their visibility."""
+"""Settles deliveries and renews their leases: deletes messages, and changes their visibility.
+
+Messages that acemq returns stay out of the dead-letter queue of a redrive policy. SQS moves a message there instead of
+delivering it more than `maxReceiveCount` times, even if no handler has seen it. So a message that has had its last
+receive is not made visible again, but replaced by a copy.
+"""
 
 import asyncio
 import logging
@@ -10,6 +15,12 @@ from itertools import batched
 from math import ceil
 from typing import Any
 
+from msgspec.structs import replace
+
+from acemq.core import headers as h
+from acemq.core.clock import Clock
+from acemq.core.delivery_limit import equal_copy
+from acemq.core.topology import dead_letter_queue_of
 from acemq.core.transport import (
     Delivery,
     Outgoing,
@@ -22,16 +33,15 @@ from acemq.core.transport import (
     Verb,
 )
 from acemq.errors import ClosedError
-from acemq.transports.base.leases import DeliveryLease, renew_held, report_stale
+from acemq.transports.base.subscription import DeliveryLease, renew_held, report_stale
 
 from .batching import BatchCall, BatchEntry, Batchers
+from .capabilities import MAX_BATCH_ENTRIES, MAX_VISIBILITY_SECONDS
 from .directory import AwsTarget
 from .errors import CallRefused
-from .limits import MAX_BATCH_ENTRIES, MAX_VISIBILITY_SECONDS
 from .polls import OpenPolls
 from .publish import AwsPublisher
 from .reconnector import CALL_SECONDS, AwsReconnector
-from .redrive import delayed
 
 MAX_TRIES = 3
 HOLD_MARGIN_SECONDS = 30
@@ -51,7 +61,7 @@ class SqsLease(DeliveryLease):
     give_up_successors: Callable[[SqsLease], Sequence[SqsLease]]
     """Takes the later deliveries of its group from their consumer, which would otherwise handle them first."""
     replacement: Outgoing | None = None
-    """Is sent instead of a requeue. See `redrive`."""
+    """Is sent instead of a requeue. See `replacement_of`."""
 
     def is_live(self, now: float) -> bool:
         return not self.is_released and now < self.until
@@ -62,7 +72,9 @@ class SqsLease(DeliveryLease):
 
 class AwsSettler:
     def __init__(self, server: AwsReconnector, polls: OpenPolls, publisher: AwsPublisher) -> None:
-        self._server, self._polls, self._publisher = server, polls, publisher
+        self._server = server
+        self._polls = polls
+        self._publisher = publisher
         self._now = server.options.clock.monotonic
         self.settlements = Batchers(server)
         self.renewals = Batchers(server)
@@ -232,3 +244,40 @@ def _can_requeue(item: Settlement) -> bool:
     wanted = "other headers" if item.headers is not None else f"a delay of {item.delay}"
     log.error("SQS cannot requeue message %r of %r with %s", item.delivery.message_id, item.delivery.queue, wanted)
     return False
+
+
+# Redrive policies
+
+
+def replacement_of(delivery: Delivery, limit: int | None, clock: Clock) -> Outgoing | None:
+    """Return the copy that replaces a requeue. `None`: it has receives left, or its copy would hide its fault."""
+    receives = delivery.deliveries or 1
+    if limit is None or receives < limit or delivery.fault is not None:
+        return None
+    copy = equal_copy(delivery, clock)
+    earlier = h.count(delivery.headers, h.EARLIER_DELIVERIES) + receives
+    # As after a requeue, its deliveries still count towards `max_deliveries`.
+    counts = {h.EARLIER_DELIVERIES: h.cap_integer(earlier), h.POSTPONED: h.count(delivery.headers, h.POSTPONED)}
+    return replace(copy, headers={**copy.headers, **counts})
+
+
+def delayed(copy: Outgoing, queue: AwsTarget, seconds: int) -> Outgoing | None:
+    """Return the copy for a requeue with this delay. `None`: it would be handled too early."""
+    if not seconds:
+        return copy
+    delay = timedelta(seconds=seconds)
+    longest = queue.can.publish_delay
+    if longest is None or (delay > longest and h.DUE_AT not in copy.headers):
+        return None
+    postponed = h.cap_integer(h.count(copy.headers, h.POSTPONED) + 1)
+    return replace(copy, delay=min(delay, longest), headers={**copy.headers, h.POSTPONED: postponed})
+
+
+def warning_for(queue: AwsTarget, limit: int) -> str:
+    """Return what a consumer of a queue with a redrive policy must know."""
+    order = " A stop can then put messages behind later ones of their group." if queue.is_fifo else ""
+    return (
+        f"queue {queue.name!r} has a redrive policy with maxReceiveCount={limit}. It does not limit "
+        f"the attempts of retry=, which end in {dead_letter_queue_of(queue.name)!r}. After a crash, it can also move "
+        f"messages that no handler has seen, so acemq replaces those near the limit by copies.{order} Remove the policy"
+    )

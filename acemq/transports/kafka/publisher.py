@@ -7,9 +7,9 @@ from contextlib import suppress
 import msgspec
 
 from acemq.core.envelope import new_id
+from acemq.core.optional_parts import PARTITION_KEY
 from acemq.core.reasons import no_answer
 from acemq.core.transport import (
-    PARTITION_KEY,
     ROUTED,
     AccessDenied,
     ExchangeMissing,
@@ -21,7 +21,7 @@ from acemq.core.transport import (
     Unroutable,
 )
 from acemq.errors import AcemqError, CapabilityError
-from acemq.transports.base.routing import ROUTE_CACHE_SIZE
+from acemq.transports.base.topology import ROUTE_CACHE_SIZE
 
 from .admin import Admin, Topic
 from .cluster import Cluster

@@ -9,7 +9,7 @@ import msgspec
 from confluent_kafka import Message
 
 from acemq.core.transport import QueueMissing
-from acemq.transports.base.routing import TopologySnapshot
+from acemq.transports.base.topology import TopologySnapshot
 
 from .admin import Admin, Topic
 from .entries import TOPOLOGY_TOPIC, BindingEntry, Entry, ExchangeEntry, ExternalEntry, MarkEntry, QueueEntry
@@ -45,7 +45,8 @@ def split_name(queue: str) -> tuple[str, int, str] | None:
 class _EntryTable(Table):
     def __init__(self, topic: Topic, entries: dict[str, Entry], on_change: Callable[[], None]) -> None:
         super().__init__(topic, 0)
-        self._entries, self._on_change = entries, on_change
+        self._entries = entries
+        self._on_change = on_change
 
     def _apply(self, messages: list[Message]) -> None:
         for message in messages:
@@ -66,7 +67,9 @@ class Registry:
         self.topic = prefix + TOPOLOGY_TOPIC
         self.entries: dict[str, Entry] = {}
         self.listeners: set[Callable[[], None]] = set()
-        self._admin, self._tables, self._writer = admin, tables, writer
+        self._admin = admin
+        self._tables = tables
+        self._writer = writer
         self._table: _EntryTable | None = None
         self._index()
 
@@ -113,15 +116,12 @@ class Registry:
     def sources_of(self, entry: QueueEntry) -> list[SourceTopic]:
         """Return the topics that a queue reads, its own first."""
         exchanges = sorted({each.exchange for each in self._bindings.get(entry.name, ())} & self.exchanges.keys())
-        return [
-            *(SourceTopic(topic) for topic in (entry.topic, entry.retry_topic) if topic is not None),
-            *(SourceTopic(self.exchanges[name].topic, exchange=name) for name in exchanges),
-            *(
-                SourceTopic(each.topic, wait_ms=each.wait_ms)
-                for each in self.queues.values()
-                if each.target == entry.name
-            ),
+        own = [SourceTopic(topic) for topic in (entry.topic, entry.retry_topic) if topic is not None]
+        bound = [SourceTopic(self.exchanges[name].topic, exchange=name) for name in exchanges]
+        waiting = [
+            SourceTopic(each.topic, wait_ms=each.wait_ms) for each in self.queues.values() if each.target == entry.name
         ]
+        return own + bound + waiting
 
     def bindings_of(self, queue: str, exchange: str) -> list[BindingEntry]:
         return [each for each in self._bindings.get(queue, ()) if each.exchange == exchange]

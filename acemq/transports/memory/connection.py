@@ -10,20 +10,16 @@ from acemq._util.aio.task_set import resolve
 from acemq.core.clock import ClockWait, Timer
 from acemq.core.retry import Backoff
 from acemq.core.topology import Topology
-from acemq.core.transport import (
-    ApplyMode,
-    NotConnected,
-    Phase,
-    TransportState,
-    WrongLoop,
-)
+from acemq.core.transport import ApplyMode, NotConnected, Phase, TransportState, WrongLoop
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.reconnecting import STABLE_AFTER_SECONDS
-from acemq.transports.base.topology import private_part
-from acemq.transports.memory import topology as memory_topology
-from acemq.transports.memory.broker import Broker
-from acemq.transports.memory.subscription import ClientLink, Subscription, log
+from acemq.transports.base.topology import (
+    private_part,
+)
+from acemq.transports.memory.broker import Broker, BrokerLink
+from acemq.transports.memory.queues import ClientLink, Subscription, log
 from acemq.transports.memory.timers import CLOCK_RESOLUTION_SECONDS
+from acemq.transports.memory.topology import apply
 
 
 class MemoryConnection:
@@ -41,9 +37,12 @@ class MemoryConnection:
         self._find_broker = find
         self.broker: Broker | None = None
         self._bind(find())
-        self.endpoint, self._name, self._backoff, self._on_change = endpoint, name, reconnect, on_change
+        self.endpoint = endpoint
+        self._name = name
+        self._backoff = reconnect
+        self._on_change = on_change
         self._loop: asyncio.AbstractEventLoop | None = None
-        self.link: ClientLink | None = None
+        self.link: BrokerLink | None = None
         self.phase = Phase.NEW
         self._since = self.clock.now()
         self._reported_state: tuple[Phase, str | None] = (Phase.NEW, None)
@@ -122,7 +121,7 @@ class MemoryConnection:
 
     def _connect(self, broker: Broker) -> None:
         left = () if self.link is None else self.link.subscriptions
-        self.link = ClientLink(
+        self.link = BrokerLink(
             broker, self._name, lost=self._on_link_lost, changed=self._notify_change, restore=self._restore
         )
         self._attempts = 0
@@ -172,7 +171,7 @@ class MemoryConnection:
         if self.link is None or topology == Topology():
             return
         try:
-            memory_topology.apply(self.link.broker, self.link, topology, ApplyMode.CREATE)
+            apply(self.link.broker, self.link, topology, ApplyMode.CREATE)
         except AcemqError as error:
             log.error("the topology of %s could not be declared again: %s", self._name, error)
 
@@ -202,7 +201,8 @@ class MemoryConnection:
     def _disconnect(self) -> None:
         if self._reconnect_timer is not None:
             self._reconnect_timer.cancel()
-        link, self.link = self.link, None
+        link = self.link
+        self.link = None
         if link is not None:
             for subscription in tuple(link.subscriptions):
                 link.broker.end(subscription)
@@ -271,7 +271,7 @@ class MemoryConnection:
             )
         self.check_loop()
 
-    async def wait_connected(self, until: float) -> ClientLink:
+    async def wait_connected(self, until: float) -> BrokerLink:
         while True:
             self.check_open()
             if self.link is not None and self.link.alive:

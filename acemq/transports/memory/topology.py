@@ -14,8 +14,8 @@ from acemq.transports.base.topology import (
 )
 from acemq.transports.memory.broker import Broker
 from acemq.transports.memory.profiles import Profile
+from acemq.transports.memory.queues import ClientLink
 from acemq.transports.memory.routing import MemoryExchange
-from acemq.transports.memory.subscription import ClientLink
 
 
 def apply(broker: Broker, link: ClientLink, topology: Topology, mode: ApplyMode) -> list[Finding]:

@@ -6,9 +6,7 @@ from itertools import batched
 from aiormq import Channel, spec
 
 from acemq._util.aio import side_by_side
-from acemq.core.transport import (
-    TransportError,
-)
+from acemq.core.transport import TransportError
 
 from . import methods
 from .availability import SILENCE_SECONDS, SilentQueue, look_up

@@ -1,18 +1,16 @@
-"""Checks the options of a subscription, and turns them into the arguments of `basic.consume`."""
+"""The options of a subscription, which become the arguments of `basic.consume`."""
 
 from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
 from typing import Any, Literal, cast
 
 import msgspec
 
 from acemq.core.headers import STREAM_OFFSET, HeaderValue, check
-from acemq.core.transport import (
-    StreamLock,
-)
+from acemq.core.transport import StreamLock
 from acemq.errors import ConfigurationError
 
 from .delivery_channel import consumer_tag
-from .streams import offset_argument
 
 _OPTIONS = ("name", "priority", "arguments", "offset", "lock", "prefetch_mark")
 
@@ -60,3 +58,18 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
     def consume_arguments(self) -> Mapping[str, HeaderValue]:
         own = {"x-priority": self.priority, STREAM_OFFSET: self.offset}
         return {**self.arguments, **{name: value for name, value in own.items() if value is not None}}
+
+
+def offset_argument(offset: object) -> HeaderValue:
+    """Return the consumer argument `x-stream-offset` for a `StreamOffset`."""
+    match offset:
+        case "first" | "last" | "next":
+            return str(offset)
+        case int() if not isinstance(offset, bool) and 0 <= offset < 2**63:
+            return offset
+        case datetime() if offset.utcoffset() is not None:
+            return offset.astimezone(UTC).replace(microsecond=0)
+        case timedelta() if offset > timedelta():
+            return f"{-(-offset // timedelta(seconds=1))}s"  # rounded up, so that no entry is missed
+        case _:
+            raise ConfigurationError(f"offset={offset!r} of a subscription cannot be used")

@@ -11,13 +11,14 @@ from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT
 from .fetch import RedisFetcher
 from .keys import RedisQueue, topology_key
-from .markers import OWNER_LEASE_SECONDS
+from .topology import OWNER_LEASE_SECONDS
 lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")
 
 RENEW_SECONDS = 15.0
 CLEANUP_SECONDS = 30.0
+"""The pause between cleanups, and the length of the turn that all clients of a prefix share."""
 
 
 async def keep_declarations(parts: RedisParts) -> None:

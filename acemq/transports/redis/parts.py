@@ -7,14 +7,13 @@ from contextlib import suppress
 from acemq._drivers.redis import RedisAddress
 from acemq._util.aio import supervise
 from acemq.errors import AcemqError
-from acemq.transports.base.leases import PulledDeliveries
+from acemq.transports.base.subscription import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import EntryLease
-from .expiring import ExpiringQueues
+from .fetch import RedisPull
 from .options import RedisOptions
-from .publish import RedisPublisher
-from .pull import RedisPull
+from .publish import ExpiringQueues, RedisPublisher
 from .reconnector import CALL_SECONDS, RedisReconnector
 from .settle import REQUEUE, RedisSettler
 from .subscription import RedisSubscription

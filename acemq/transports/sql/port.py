@@ -14,6 +14,7 @@ from acemq._drivers.sql.asyncmy_driver import sendable_bytes
 from acemq._drivers.sql.watch.engines import note_worker
 from acemq._util.aio import Pauses, shielded
 from acemq.core.headers import UNREADABLE_SINCE
+from acemq.core.optional_parts import Unbinding
 from acemq.core.security.exposure import exposure_notes
 from acemq.core.topology import Binding, Topology
 from acemq.core.transport import (
@@ -34,19 +35,16 @@ from acemq.core.transport import (
     Sink,
     TransportError,
     TransportState,
-    Unbinding,
 )
 from acemq.errors import ClosedError, ConfigurationError
-from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.events import TimedEvent
-from acemq.transports.base.leases import renew_held, report_stale
 from acemq.transports.base.life_cycle import LifeCycle
-from acemq.transports.base.options import check_lease, lease_terms
+from acemq.transports.base.options import check_lease, check_mode, check_pull, check_subscription, lease_terms
+from acemq.transports.base.subscription import renew_held, report_stale
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
 
 from . import topology as tables
 from .database import Database, database_of
-from .deliveries import to_deliveries
 from .exclusive import keep_queues_apart
 from .message_tables import MessageTables
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
@@ -54,7 +52,7 @@ from .parts import SqlParts
 from .publish import PreparedMessage, prepare
 from .reconnector import ANSWER_TIMEOUT_SECONDS
 from .settle import DeliveryHandle, SettleCommand, settle_command
-from .subscription import Subscription
+from .subscription import Subscription, to_deliveries
 from .transaction import publish_in_transaction
 
 log = logging.getLogger("acemq.sql")

@@ -10,14 +10,14 @@ import acemq
 from acemq import Ack, BlockedError, Topology, WhenBlocked
 from acemq._drivers.redis import server as redis_checks
 from acemq.core.transport import AccessDenied, Blocked, Published, TimedOut
-from acemq.transports.redis import attempts, blocks, scripts
+from acemq.transports.redis import attempts, publish, scripts
 from tests.support.waiting import until
 from tests.transports.redis.client import SECOND, calls, key, numbered
 
 
 @pytest.fixture
 def quick_probes(monkeypatch):
-    monkeypatch.setattr(blocks, "PROBE_SECONDS", 0.02)
+    monkeypatch.setattr(publish, "PROBE_SECONDS", 0.02)
 
 
 async def test_new_worker_empties_a_full_server_with_volatile_lru_and_nothing_is_lost(start_redis):

@@ -27,8 +27,7 @@ from collections.abc import Callable, Iterable
 import msgspec
 
 from .connections import PendingLogin, QuietPeriod, WatchedConnection
-from .probe import Probe, Survey
-from .probes import Inquiry, ServerProbes
+from .probe import Inquiry, Probe, ServerProbes, Survey
 
 log = logging.getLogger("acemq.sql")
 

@@ -10,19 +10,31 @@ from django.contrib.admin.options import IncorrectLookupParameters
 from django.http import HttpRequest, HttpResponse
 
 from acemq._util.urls import without_secrets
-from acemq.contrib.django.admin.lists import PAGE_ROWS, BackendFilter, Listing, OneOfFilter, StoreFilter, listed_project
-from acemq.contrib.django.admin.store_admin import AdminAct, RecordTable, StoreAdmin, ask, shown
+from acemq.contrib.django.admin.store_admin import (
+    PAGE_ROWS,
+    AdminAct,
+    BackendFilter,
+    Listing,
+    OneOfFilter,
+    RecordTable,
+    StoreAdmin,
+    StoreFilter,
+    ask,
+    listed_project,
+    shown,
+)
 from acemq.contrib.django.models import StoredModel
 from acemq.errors import JobRefusedError
 from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.stores.signals import BUILT_IN_TASKS
-from acemq.jobs.tasks.deaths import error_line
+from acemq.jobs.tasks.telemetry import error_line
 from acemq.ops.base.wording import counted, quoted
-from acemq.ops.facts import format_body, job_facts, state_of
+from acemq.ops.facts import job_facts, state_of
 from acemq.ops.jobs import jobs as ops
 from acemq.ops.jobs.job_search import JobQuery, arguments_text, search_jobs, with_plain_arguments
+from acemq.ops.messages.excerpts import format_body
 
 _SHOWN_ID_CHARACTERS = 8
 _CUT = "…\N{WORD JOINER}"

@@ -19,7 +19,8 @@ from acemq.core.ack import Ack
 from acemq.core.message import Message
 from acemq.core.transport import Delivery
 from acemq.engine.consuming.handling.adapter import is_accepted
-from acemq.engine.consuming.handling.batching import Batch, result_of_batch, run_hooks
+from acemq.engine.consuming.handling.batch import Batch
+from acemq.engine.consuming.handling.batching import result_of_batch, run_hooks
 from acemq.engine.consuming.handling.processor import MessageProcessor
 from acemq.engine.consuming.handling.workers import Processor
 from acemq.engine.consuming.receiving.subscriber import ConsumerState
@@ -34,7 +35,8 @@ class AtomicBatches:
     """Lets the deliveries that wait in the buffer join the one that a worker is about to start."""
 
     def __init__(self, messages: MessageProcessor, most: int) -> None:
-        self._messages, self._most = messages, most
+        self._messages = messages
+        self._most = most
         self._subscriber = messages.subscriber
         self._settlements = messages.settlements
         self._runner = messages.runner

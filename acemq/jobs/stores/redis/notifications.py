@@ -10,7 +10,9 @@ from acemq._drivers.redis import RedisClient
 from acemq._util.aio import Pauses, end_task, supervise
 from acemq.core.clock import Clock
 from acemq.core.transport import AccessDenied
-from acemq.errors import AcemqError
+from acemq.errors import (
+    AcemqError,
+)
 from acemq.jobs.stores.changes import ANY_QUEUE, Changes
 
 log = logging.getLogger("acemq")

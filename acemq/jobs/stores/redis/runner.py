@@ -24,8 +24,8 @@ from acemq.errors import (
 )
 from acemq.jobs.stores.deaths import Death, Deaths
 from acemq.jobs.stores.order import unknown_dependency
-from acemq.jobs.stores.redis.encoding import for_lua, to_microseconds
 from acemq.jobs.stores.redis.notifications import RedisJobNotifications
+from acemq.jobs.stores.redis.rows import for_lua, to_microseconds
 from acemq.jobs.stores.rules import built_in_refusal
 from acemq.jobs.values import DeadReason, FencedId
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore
@@ -33,9 +33,9 @@ from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore
 log = logging.getLogger("acemq")
 
 _SHARED_FILES = (
-    *("prelude", "storage", "layout", "keys", "jobs", "order", "audit", "breakers", "rates", "enqueueing"),
-    *("groups", "running", "settling"),
-)
+    "prelude", "storage", "layout", "keys", "jobs", "order", "audit", "breakers", "rates", "enqueueing",
+    "groups", "running", "settling",
+)  # fmt: skip
 """A file can use what those before it export."""
 _PARTS = (
     ("limits", "walks", "rounds", "choosing", "fetching"),

@@ -124,7 +124,8 @@ class SessionStep:
         own = {session: set(self._own_changes(session)) for session in self._sessions()}
         yield
         for session in self._sessions():
-            changes, states = _changes_in(session) or {}, own.get(session, ())
+            changes = _changes_in(session) or {}
+            states = own.get(session, ())
             self._earlier[session] = {state: values for state, values in changes.items() if state not in states}
 
 

@@ -1,9 +1,9 @@
 """Tells whether a failed attempt of a step may have left work in the dependencies of its handler.
 
 The next attempt would commit that work a second time, so it needs a new run with new dependencies. But a new run must
-wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were: each
-session is empty before and after the attempt, and no other object has changed. An object that acemq cannot inspect
-counts as changed.
+wait for the steps that still run. So the step stays in its run if the dependencies are proven to be as they were:
+each session is empty before and after the attempt, and no other object has changed. An object that acemq cannot
+inspect counts as changed.
 """
 
 import logging
@@ -11,7 +11,12 @@ from collections.abc import Sequence
 from operator import is_
 
 from acemq._guards.object_parts import is_constant, is_transparent, parts_of
-from acemq._guards.resources import is_closed_client, is_connection, is_empty_session, is_stateless_client
+from acemq._guards.resources import (
+    is_closed_client,
+    is_connection,
+    is_empty_session,
+    is_stateless_client,
+)
 from acemq.jobs.tasks.context import JobContext
 
 MAX_PARTS = 2000

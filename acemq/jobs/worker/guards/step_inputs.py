@@ -7,7 +7,10 @@ from functools import partial
 from typing import Any, cast
 
 from acemq._guards.object_parts import attributes_of, is_constant, parts_of
-from acemq._guards.resources import is_connection, is_mysql_connection
+from acemq._guards.resources import (
+    is_connection,
+    is_mysql_connection,
+)
 from acemq._util.inspection import class_names_of
 from acemq.jobs.tasks.context import JobContext
 from acemq.jobs.worker.guards.snapshots import MAX_PARTS, keeps_no_work

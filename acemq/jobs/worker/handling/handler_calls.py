@@ -1,19 +1,24 @@
-"""The three ways to call a job's handler: as a coroutine, in a thread, and in a child process."""
+"""Calls a job's handler: as a coroutine, in a thread, and in a child process."""
 
 import asyncio
 import inspect
 import logging
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent import futures
 from functools import partial
+from typing import cast
+
+lazy from opentelemetry.trace import Span
 
 from acemq._util.aio import shielded
+from acemq.core.ack import Ack
 from acemq.engine.dependencies import is_success
+from acemq.engine.telemetry import within_span
 from acemq.errors import JobStoppedError
-from acemq.jobs.tasks.context import CancelReason, JobContext
+from acemq.jobs.tasks.context import CancelReason, JobContext, Middleware
 from acemq.jobs.tasks.snooze import is_snooze
-from acemq.jobs.values import Snooze
+from acemq.jobs.values import JobOutcome, Snooze
 from acemq.jobs.worker import guards as _guards
 from acemq.jobs.worker.children.child import NotStartedError
 from acemq.jobs.worker.context import WorkerContext
@@ -39,7 +44,9 @@ class JobHandlerCall(ABC):
     """The handler was cancelled and has ended. Only the cleanup of its dependencies remains."""
 
     def __init__(self, run: JobRun, worker: WorkerContext, context: JobContext) -> None:
-        self._run, self._worker, self._context = run, worker, context
+        self._run = run
+        self._worker = worker
+        self._context = context
         self._first = (context,) if run.task.arguments.takes_context else ()
 
     @abstractmethod
@@ -144,9 +151,11 @@ class ThreadCall(JobHandlerCall):
         return result
 
     def _call(self, /, *first: object, **dependencies: object) -> object:
-        run, context = self._run, self._context
+        run = self._run
+        context = self._context
         assert isinstance(context, PlainContext)
-        result, has_failed = None, False
+        result = None
+        has_failed = False
         run.note_handler_called()
         try:
             result = run.task.function(*first, **run.arguments, **dependencies)
@@ -177,13 +186,46 @@ class ThreadCall(JobHandlerCall):
 
 class ChildCall(JobHandlerCall):
     async def start(self) -> object:
-        run, children = self._run, self._worker.children
+        run = self._run
+        children = self._worker.children
         assert children is not None
         try:
             with run.limit.postponed():  # The child may have to start, and to import the function.
                 child = await children.take(run.task, self._worker.runtime.on_child_start)
             run.note_handler_called()
-            return await children.run(child, run.job, run, run.limit.seconds_left)
+            return await children.run(child, run.task, run.job, run, run.limit.seconds_left)
         except NotStartedError as error:
             log.warning("job %s is put off, as no child process can be started: %s", run.job.job.id, error)
             return Snooze(job=run.job.job, delay=BUSY_DELAY)
+
+
+async def call_through(
+    middlewares: Sequence[Middleware],
+    context: JobContext,
+    handle: Callable[[], Awaitable[object]],
+    span: Span | None,
+    *,
+    is_saga: bool,
+) -> object:
+    """Call `handle` within the middlewares and the span. Return its result, or the `Ack` that has replaced it."""
+    decided = cast("object", None)
+
+    async def innermost() -> object:
+        nonlocal decided
+        try:
+            decided = await handle()
+        except BaseException as error:
+            if is_saga:  # It is half done, so it must not succeed if a middleware swallows the error.
+                decided = error
+            raise
+        return None if isinstance(decided, JobOutcome) else decided
+
+    proceed: Callable[[], Awaitable[object]] = innermost
+    for middleware in reversed(middlewares):
+        proceed = partial(middleware, context, proceed)
+    with within_span(span):
+        result = await proceed()
+    # No middleware can change an outcome that an idempotency key or a saga has decided.
+    if isinstance(result, Ack) and not isinstance(decided, JobOutcome | BaseException):
+        return result
+    return decided

@@ -6,7 +6,7 @@ from typing import Protocol
 
 from acemq.engine.dependencies import is_success
 from acemq.errors import FatalError
-lazy from acemq.jobs.worker.guards import FinishInSession
+lazy from acemq.jobs.worker.guards.sessions import FinishInSession
 
 
 class EndingTransaction(Protocol):
@@ -15,6 +15,8 @@ class EndingTransaction(Protocol):
 
 
 class OwnEnd:
+    """Tells the worker whether the handler has written the end of its job, and whether that has committed."""
+
     transaction: EndingTransaction | None = None
     """The transaction in which the end is written. `None`: the worker will write it."""
     session: FinishInSession | None = None

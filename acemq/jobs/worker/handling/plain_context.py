@@ -11,9 +11,8 @@ from typing import Any
 
 from acemq._util.aio.portal import is_in_a_loop
 from acemq.errors import FatalError
-from acemq.jobs.tasks.context import JobContext
+from acemq.jobs.tasks.context import JobContext, RunControl
 from acemq.jobs.values import FetchedJob
-lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 
 def _noted(method: Callable[..., Any]) -> Any:
@@ -41,9 +40,11 @@ class PlainContext(JobContext):
 
     __slots__ = ("_wait_for_loop", "coroutines")
 
-    def __init__(self, job: FetchedJob, run: JobRun, started_at: datetime) -> None:
+    def __init__(
+        self, job: FetchedJob, run: RunControl, started_at: datetime, wait_for_loop: Callable[[], None]
+    ) -> None:
         super().__init__(job, run, started_at)
-        self._wait_for_loop = run.wait_for_loop
+        self._wait_for_loop = wait_for_loop
         self.coroutines: list[tuple[str, Coroutine[Any, Any, object]]] = []
 
     def check_all_awaited(self) -> None:
@@ -63,19 +64,18 @@ class PlainContext(JobContext):
             self._wait_for_loop()
         return inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED
 
-    # In a circle of imports, mypy does not yet know the type of a decorated method.
     step = _noted(JobContext.step)
     step_sync = _checked(JobContext.step_sync)
-    changed = _noted(JobContext.changed)  # type: ignore[has-type]
+    changed = _noted(JobContext.changed)
     changed_sync = _checked(JobContext.changed_sync)
-    now = _noted(JobContext.now)  # type: ignore[has-type]
-    sleep = _noted(JobContext.sleep)  # type: ignore[has-type]
+    now = _noted(JobContext.now)
+    sleep = _noted(JobContext.sleep)
     sleep_sync = _checked(JobContext.sleep_sync)
     wait_for = _noted(JobContext.wait_for)
     wait_for_sync = _checked(JobContext.wait_for_sync)
-    wait_for_any = _noted(JobContext.wait_for_any)  # type: ignore[has-type]
+    wait_for_any = _noted(JobContext.wait_for_any)
     wait_for_any_sync = _checked(JobContext.wait_for_any_sync)
     wait_for_jobs = _noted(JobContext.wait_for_jobs)
     wait_for_jobs_sync = _checked(JobContext.wait_for_jobs_sync)
-    finish_in = _noted(JobContext.finish_in)  # type: ignore[has-type]
+    finish_in = _noted(JobContext.finish_in)
     finish_in_sync = _checked(JobContext.finish_in_sync)

@@ -19,7 +19,8 @@ class RunLimit:
     _timer: Timer | None = None
 
     def __init__(self, clock: Clock, timeout: timedelta) -> None:
-        self._clock, self._timeout = clock, timeout
+        self._clock = clock
+        self._timeout = timeout
         self.began_at = clock.monotonic()
 
     @property

@@ -10,7 +10,7 @@ MAX_STEPS_PER_JOB = 1_000
 
 
 class Names:
-    """A wait has the name of the entry for its beginning."""
+    """The names that are taken. That of a wait begins with `BEGAN`, so a step and a wait may share a name."""
 
     def __init__(self, entries: Entries) -> None:
         self._entries = entries

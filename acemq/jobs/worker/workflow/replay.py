@@ -14,7 +14,7 @@ from acemq.jobs.formats.notes import Note, name_of_wait
 from acemq.jobs.stores.signals import BEGAN, PREFIX, begun_waits
 from acemq.jobs.worker.workflow.branches import AnyTask, Branch
 from acemq.jobs.worker.workflow.journal import Journal
-from acemq.jobs.worker.workflow.timer_order import TimerOrder
+from acemq.jobs.worker.workflow.timers import TimerOrder
 
 type _Event = tuple[Literal["call", "outcome"], str, int]
 

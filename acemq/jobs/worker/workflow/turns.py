@@ -26,10 +26,11 @@ from msgspec.structs import replace
 from acemq.core.clock import Timer
 from acemq.errors import FatalError, JobError, JobStoppedError
 from acemq.jobs.formats.notes import WaitEnd
-from acemq.jobs.formats.stalls import END
-from acemq.jobs.tasks.record_reader import RecordReader
+from acemq.jobs.formats.step_failures import END
+from acemq.jobs.tasks.results import RecordReader
 from acemq.jobs.values import Snooze
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.settling.failures import GivenUp
 from acemq.jobs.worker.workflow.branches import (
     HANDLER_CALL,
@@ -43,12 +44,10 @@ from acemq.jobs.worker.workflow.branches import (
 )
 from acemq.jobs.worker.workflow.journal import Journal
 from acemq.jobs.worker.workflow.open_failures import OpenFailures
-from acemq.jobs.worker.workflow.past import ChangedPastError, Past
+from acemq.jobs.worker.workflow.past import ChangedPastError, Past, pass_unknown_records
 from acemq.jobs.worker.workflow.replay import HandlerReplay, WorkflowCall
-from acemq.jobs.worker.workflow.timer_order import RecordedTimers, TimerOrder
-from acemq.jobs.worker.workflow.unknown_records import pass_unknown_records
+from acemq.jobs.worker.workflow.timers import RecordedTimers, TimerOrder
 from acemq.jobs.worker.workflow.waits import LOOK_SECONDS, Wait, Waits, outer_timeout_error
-lazy from acemq.jobs.worker.handling.job_run import JobRun
 
 log = logging.getLogger("acemq")
 
@@ -65,8 +64,11 @@ class _Caller(NamedTuple):
 
 
 class BranchTurns:
-    def __init__(self, run: JobRun, worker: WorkerContext, journal: Journal, waits: Waits) -> None:
-        self._run, self._worker, self._journal, self._waits = run, worker, journal, waits
+    def __init__(self, run: RunState, worker: WorkerContext, journal: Journal, waits: Waits) -> None:
+        self._run = run
+        self._worker = worker
+        self._journal = journal
+        self._waits = waits
         self.running: dict[asyncio.Future[None], AnyTask | None] = {}
         """Maps the end of each running step to the task that awaits it, or to `None` for a thread."""
         self.snooze: Snooze | None = None
