@@ -1,7 +1,8 @@
 """Jobs and schedules in Django's admin. For another `AdminSite`: `site.register(Job, JobAdmin)`.
 
-jobs.py       the list and the page of jobs   schedules.py  those of schedules, with their form in schedule_form.py
-store_admin.py  what both share               lists.py      filters and paging
+jobs.py         the list and the page of jobs
+schedules.py    those of schedules, with their form
+store_admin.py  what both share, such as filters and paging
 """
 
 from django.contrib.admin import site
