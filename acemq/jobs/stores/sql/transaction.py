@@ -206,8 +206,8 @@ class JobTransaction:
         for chunk in chunks(rows):
             if self.dialect in MYSQL:
                 change_rows(self.connection, table, chunk, [name for name in chunk[0] if name not in keys], where)
-            elif self.dialect == "postgresql":
-                self.change(_update_from_arrays(table, tuple(chunk[0])).where(*where), _to_arrays(chunk))
+            elif self.dialect == "postgresql" and not where:  # The planner would read all rows that meet a condition.
+                self.change(_update_from_arrays(table, tuple(chunk[0])), _to_arrays(chunk))
             else:
                 same = (table.c[name] == sa.bindparam(f"old_{name}") for name in keys)
                 given = [{f"old_{name}" if name in keys else name: row[name] for name in row} for row in chunk]
