@@ -115,7 +115,7 @@ CONVERTERS = re.compile(
 
 
 CHECKED_AHEAD = {
-    "checks.py: check_duration(name, value, zero=name == 'delay')",
+    "options.py: check_duration(name, value, zero=name == 'delay')",
     "registration.py: optional_span('give_up_after', policy.max_age)",
 }
 """These calls only refuse wrong values. Each reader converts an option of a publish, and a policy converts its own."""
