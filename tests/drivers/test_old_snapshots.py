@@ -171,7 +171,7 @@ async def test_a_check_that_fails_does_not_stop_the_relay(connect, monkeypatch):
 @pytest.mark.parametrize("part", ["queues", "outbox", "jobs"])
 async def test_work_goes_on_if_the_role_may_not_read_the_locks(connect, monkeypatch, part):
     connect("test").exec_driver_sql("REVOKE SELECT ON pg_locks FROM PUBLIC")
-    for module in ("transports.sql.floors", "stores.sql.outbox.floors", "jobs.stores.sql.bookmarks"):
+    for module in ("transports.sql.floors", "stores.sql.outbox.floors", "jobs.stores.sql.postgresql_fetch"):
         monkeypatch.setattr(f"acemq.{module}.SLOW_LOOK_SECONDS", -1)
     monkeypatch.setattr(looks, "PAUSE_PER_LOOK_TIME", 10**9)
     url = f"{connect.url}?create_schema=true"
