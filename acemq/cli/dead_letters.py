@@ -299,7 +299,7 @@ def purge_messages(
     yes: Yes = False,
     by: By = None,
 ) -> None:
-    """Delete dead-lettered or parked messages for good."""
+    """Delete dead-lettered or parked messages permanently."""
     output = broker.output
     selection = bulk_messages.MessageSelection(source, tuple(where or ()), older_than=older_than)
     actor = operator(by)

@@ -363,7 +363,7 @@ class DelayHealth:
             async with asyncio.timeout(_COUNT_SECONDS):
                 unserved = count_unserved(await self._depths.of(SCHEDULE_QUEUE))
         except (AcemqError, TimeoutError) as error:
-            # The user may lack the right to count. A broker that is away shows in the part of the connection.
+            # The user may lack the right to count. An unreachable broker shows in the part of the connection.
             return HealthPart(_DELAY_PART, "up", f"{SCHEDULE_QUEUE} could not be counted: {str(error) or 'no answer'}")
         return (
             HealthPart(_DELAY_PART, "degraded", unserved_text(unserved)) if unserved else HealthPart(_DELAY_PART, "up")

@@ -56,7 +56,7 @@ _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
     "mysql": "READ COMMITTED",  # its default locks gaps, and would keep callers from inserting
     "sqlite": None,
 }
-"""Isolation level of the store's own transactions, whatever the application has chosen for its own."""
+"""Isolation level of the store's own transactions. The application's level does not apply to them."""
 
 KEEP_SECONDS = 5.0
 """After this time, the next call goes through the pool again, so that `pool_pre_ping` and `pool_recycle` apply."""
