@@ -47,7 +47,8 @@ def has_path(options: list[str]) -> bool:
 
 def run_and_record(name: str, record: Record) -> None:
     commit, began = record.commit(), time.monotonic()
-    status = run_part(PARTS[name], [f"--junitxml={record.folder / name}.xml"])
+    results = record.folder / name
+    status = run_part(PARTS[name], [f"--junitxml={results}.xml", f"--acemq-report={results}"])
     if record.commit() != commit:
         commit += " and later changes"
     record.add(name, {"commit": commit, "has_passed": status == 0, "seconds": round(time.monotonic() - began)})
