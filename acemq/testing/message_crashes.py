@@ -16,7 +16,7 @@ from weakref import WeakKeyDictionary, WeakSet
 from msgspec.structs import replace
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import Clock, sleep
+from acemq.core.clock import Clock, InterruptibleSleep
 from acemq.core.direct_calls import DIRECT_CALL_WATCHER
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.transport import Delivery, Settled, Settlement, Transport, Verb
@@ -42,7 +42,7 @@ _RULES: dict[_Moment, str] = {
 }
 _FAILURES = (Verdict.RETRY, Verdict.REJECT, Verdict.PARK)
 _SHORTEST_SLEEP_SECONDS = 1e-6
-"""The harness runs the due jobs before it moves its clock."""
+"""The harness ends this sleep when it has run the due jobs. A test that moves the clock itself ends it, too."""
 
 _CURRENT_RUN: ContextVar[_Run | None] = ContextVar("acemq_run_with_crashes", default=None)
 
@@ -52,7 +52,8 @@ class MessageCrashes(PublishInterceptor):
 
     def __init__(self, crashes: Crashes, clock: Clock) -> None:
         self._crashes = crashes
-        self._clock = clock
+        self._before_repeat = InterruptibleSleep(clock)
+        self._waiting_repeats = 0
         self._to_lose: WeakKeyDictionary[Delivery, Message[Any]] = WeakKeyDictionary()
         """Accepted deliveries whose acknowledgement will be lost."""
         self._lost: dict[QueuedMessage, Message[Any]] = {}
@@ -124,7 +125,16 @@ class MessageCrashes(PublishInterceptor):
     async def _let_jobs_run(self, repeated: Iterable[Message[Any]]) -> None:
         """After a real crash, a job has often ended and freed its dedupe key before its message comes again."""
         if any(_point("acknowledgement", each) in self._with_jobs for each in repeated):
-            await sleep(self._clock, _SHORTEST_SLEEP_SECONDS)
+            self._waiting_repeats += 1
+            try:
+                await self._before_repeat.pause(_SHORTEST_SLEEP_SECONDS)
+            finally:
+                self._waiting_repeats -= 1
+
+    def release_repeats(self) -> bool:
+        """Run the repeats that have waited for the due jobs. Return whether there are any."""
+        self._before_repeat.end()
+        return self._waiting_repeats > 0
 
     def _strikes(self, message: Message[Any]) -> bool:
         what = "saving the offset" if message.reader else "the acknowledgement"

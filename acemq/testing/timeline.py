@@ -17,6 +17,7 @@ from acemq.jobs.tasks.records import readable
 from acemq.jobs.values import JobRecord, JobView
 from acemq.patterns.ordered.partition_consumer import PartitionConsumer
 from acemq.testing import stepped_worker
+from acemq.testing.message_crashes import MessageCrashes
 from acemq.testing.outboxes import PacedRelays
 from acemq.testing.patience import Patience
 from acemq.testing.recording import Log
@@ -41,7 +42,8 @@ class Timeline:
             before = self._progress()
             await self._clock.advance(timedelta())
             due = [(await each.run_due(), each.clock) for each in self._workers]
-            if not await self._wait_for_messages() and self._progress() == before and not self._wake_relays():
+            is_quiet = not await self._wait_for_messages() and self._progress() == before and not self._wake_relays()
+            if is_quiet and not any(each.release_repeats() for each in self._messages):
                 self._job_due = min((at for at, clock in due if at and clock is self._clock), default=None)
                 return
             if self._progress() - first > 2 * stepped_worker.MAX_RUNS_PER_INSTANT:
@@ -153,8 +155,9 @@ _open: list[MessageWork] = []
 class MessageWork:
     """The handlers, steps and relays of one connection of a `MessageHarness`, for which its clock waits."""
 
-    def __init__(self, runtime: Runtime, log: Log, patience: timedelta) -> None:
+    def __init__(self, runtime: Runtime, log: Log, patience: timedelta, crashes: MessageCrashes | None) -> None:
         self._runtime = runtime
+        self._crashes = crashes
         self._log = log
         self._patience = Patience(patience, self._busy)
         self._relays = PacedRelays(runtime)
@@ -179,6 +182,9 @@ class MessageWork:
 
     def wake_relays(self) -> None:
         self._relays.wake()
+
+    def release_repeats(self) -> bool:
+        return self._crashes is not None and self._crashes.release_repeats()
 
     def has_record_until(self, end: datetime) -> bool:
         """Whether a delayed outbox record is due by `end`."""

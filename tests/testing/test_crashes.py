@@ -207,8 +207,9 @@ async def test_a_message_comes_again_after_its_job_has_freed_its_key(app, jobs, 
     (ledger.consume() if is_ordered else app.consume("in", int))(order)
     async with MessageHarness(app, crashes=True) as h:
         await (ledger.send(500, key="amy") if is_ordered else h.mq.send("in", 500))
-        await h.run_until_idle()
+        await h.advance(0)
         assert [job.state for job in h.enqueued(charge)] == ["succeeded"] * charges
+        assert len(h.handled(int)) == 1
 
 
 @pytest.mark.full
