@@ -18,7 +18,9 @@ class Unresolved:
     """Stands in for a name that only type checkers know, such as a local class or an import under `TYPE_CHECKING`."""
 
     def __init__(self, text: str, arguments: tuple[Any, ...] = ()) -> None:
-        self.__name__, self.__arguments__ = text, arguments  # any other name could be one that an annotation asks for
+        # Any other name could be one that an annotation asks for.
+        self.__name__ = text
+        self.__arguments__ = arguments
 
     def __getattr__(self, name: str) -> Unresolved:
         if name.startswith("_"):

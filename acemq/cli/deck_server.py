@@ -37,7 +37,8 @@ class DeckServer:
         """Without `shared_token` it makes a token, and prints it in the link."""
         token = shared_token or secrets.token_urlsafe(32)
         self._gate = TokenGate(token, Operator(name, role), asks=shared_token is not None, title=title)
-        self._title, self._output = title, output
+        self._title = title
+        self._output = output
         self.listening = _listen(host, port)
         address = f"http://{f'[{host}]' if ':' in host else host}:{self.listening.getsockname()[1]}/"
         self._link = address if shared_token else f"{address}?token={token}"

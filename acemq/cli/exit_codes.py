@@ -68,7 +68,8 @@ class PartlyDone(Exception):
     """A part of the work is done. The text says which part and why it stopped; `facts` say it in JSON."""
 
     def __init__(self, kind: str, text: str, **facts: object) -> None:
-        self.kind, self.facts = kind, facts
+        self.kind = kind
+        self.facts = facts
         super().__init__(text)
 
 

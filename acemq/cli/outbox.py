@@ -102,21 +102,13 @@ def show_retired(
     if not records:
         output.line(f"No record of {access.store.name} is {'failing' if failing else 'retired'}.")
         return
-    output.table(
-        ("ID", "TO", "KEY", *(["ATTEMPTS"] if failing else []), "WRITTEN AT", "ERROR"),
-        [
-            (
-                output.listed_id(record.id),
-                record.target,
-                record.key,
-                *([record.attempts] if failing else []),
-                record.written_at,
-                record.error if output.wide else _short_error(record),
-            )
-            for record in records
-        ],
-        right=("ATTEMPTS",),
-    )
+    rows = list[tuple[object, ...]]()
+    for record in records:
+        attempts = [record.attempts] if failing else []
+        error = record.error if output.wide else _short_error(record)
+        rows.append((output.listed_id(record.id), record.target, record.key, *attempts, record.written_at, error))
+    attempts_column = ["ATTEMPTS"] if failing else []
+    output.table(("ID", "TO", "KEY", *attempts_column, "WRITTEN AT", "ERROR"), rows, right=("ATTEMPTS",))
     if held_back := access.run(lambda store: outboxes.count_held_back(store, records)):
         output.line(f"They hold back {counted(held_back, 'later record')} of their keys.")
     if failed := next((each for each in records if not each.may_be_repeat), None):

@@ -144,7 +144,9 @@ class ClaimCheckCodec:
     ) -> None:
         if threshold < 0:
             raise ConfigurationError(f"threshold={threshold} must be 0 or more bytes; 0 stores everything")
-        self._inner, self._store, self._threshold = inner, store, threshold
+        self._inner = inner
+        self._store = store
+        self._threshold = threshold
         self.acemq_ciphers = ciphers_in(inner)
         self._timeout = check_duration("timeout", timeout).total_seconds()
         self._wrapping = inner if implements(inner, WrappingCodec) else None

@@ -73,7 +73,8 @@ class Listener:
             log.warning(
                 "%s runs without control, so `acemq ordered` and `acemq consumers` do not reach it: %s. "
                 'Allow it the names that begin with acemq.control, or pass control="off"',
-                *(self._runtime.name, plain(without_secrets(text_of(error))).rstrip(".")),
+                self._runtime.name,
+                plain(without_secrets(text_of(error))).rstrip("."),
             )
             return
         try:

@@ -26,7 +26,10 @@ class IsolatedJobs:
     """Keeps a test away from the job stores of the program, and runs jobs in place of the workers of its `App`."""
 
     def __init__(self, clock: MovableClock, program: Program | None, more: Sequence[Jobs], patience: timedelta) -> None:
-        self._clock, self._program, self._more, self._patience = clock, program, more, patience
+        self._clock = clock
+        self._program = program
+        self._more = more
+        self._patience = patience
         self._stores: dict[object, StandInStore] = {}
         """The stand-in for each store address. `Jobs` that share a store in production share one here."""
         self._replaced: dict[JobRuntime, StoreUse] = {}

@@ -129,7 +129,8 @@ class _LosingStore:
     """The store as the handlers see it. It lacks each method that `inner` lacks, as callers look for some."""
 
     def __init__(self, inner: JobStore, runs: CrashingRuns) -> None:
-        self._inner, self._runs = inner, runs
+        self._inner = inner
+        self._runs = runs
 
     def __getattr__(self, name: str) -> Any:
         member = getattr(self._inner, name)

@@ -187,7 +187,8 @@ class LosingAcknowledgements:
     """A transport that does all that `inner` does, but requeues a message in place of its first acknowledgement."""
 
     def __init__(self, inner: Transport, crashes: MessageCrashes) -> None:
-        self._inner, self._crashes = inner, crashes
+        self._inner = inner
+        self._crashes = crashes
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._inner, name)
@@ -209,8 +210,12 @@ class _Run:
         is_repeat: bool,
         may_crash: bool,
     ) -> None:
-        self._crashes, self._call, self._is_batch, self._may_crash = crashes, call, is_batch, may_crash
-        self.messages, self.is_repeat = messages, is_repeat
+        self._crashes = crashes
+        self._call = call
+        self._is_batch = is_batch
+        self._may_crash = may_crash
+        self.messages = messages
+        self.is_repeat = is_repeat
         self.crashed_at: _Moment | None = None
         self.has_reached_commit = False
         self.has_enqueued = False

@@ -42,7 +42,8 @@ class WithStreams:
     """A transport that has streams beside all that `inner` has. Each is a queue whose messages move into a list."""
 
     def __init__(self, inner: Transport, clock: Clock) -> None:
-        self._inner, self._clock = inner, clock
+        self._inner = inner
+        self._clock = clock
         self._logs: dict[str, _StreamLog] = {}
 
     def __getattr__(self, name: str) -> Any:
@@ -124,7 +125,11 @@ class _LogSubscription:
     def __init__(
         self, queue: str, log: _StreamLog, sink: Sink, prefetch: int, offset: StreamOffset, clock: Clock
     ) -> None:
-        self.queue, self._log, self._sink, self._prefetch, self._clock = queue, log, sink, prefetch, clock
+        self.queue = queue
+        self._log = log
+        self._sink = sink
+        self._prefetch = prefetch
+        self._clock = clock
         self._unsettled: dict[Delivery, int] = {}
         self._phase = SubscriptionPhase.PAUSED
         self._since = clock.now()

@@ -26,7 +26,8 @@ class AwsSession:
     def __init__(
         self, region: str | None = None, endpoint: str | None = None, credentials: Credentials | None = None
     ) -> None:
-        self._region, self._endpoint = region, endpoint
+        self._region = region
+        self._endpoint = endpoint
         self._session: Any = AioSession()
         self._session.register_component("data_loader", _model_loader())
         self._session.register("before-send", _stream_large_body)

@@ -96,7 +96,8 @@ class _Borrowed:
     lastrowid = None
 
     def __init__(self, run: Callable[[str, Any, bool], _Result], info: dict[str, object]) -> None:
-        self._run, self.info = run, info
+        self._run = run
+        self.info = info
 
     def cursor(self) -> _Borrowed:
         return _Borrowed(self._run, self.info)

@@ -40,7 +40,11 @@ class LeftConnections:
         wait: CleanupWait,
         interrupts: Interrupts,
     ) -> None:
-        self._uses, self._work, self._search, self._wait, self._interrupts = uses, work, search, wait, interrupts
+        self._uses = uses
+        self._work = work
+        self._search = search
+        self._wait = wait
+        self._interrupts = interrupts
         # The refusal of one connection would end a thread halfway through its work on another.
         self._takes_all = all(self._can_take(connection) for connection, _ in uses)
 

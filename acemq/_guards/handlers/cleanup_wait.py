@@ -25,7 +25,9 @@ class CleanupWait:
     """It goes on through a cancellation, which its caller raises afterwards."""
 
     def __init__(self, work: StartedWork, step: str | None, failure: type | None) -> None:
-        self._work, self._step, self._failure = work, step, failure
+        self._work = work
+        self._step = step
+        self._failure = failure
         self._loop = asyncio.get_running_loop()
         self._began_at = self._loop.time()
         self._has_warned = self.has_awaited_driver = False

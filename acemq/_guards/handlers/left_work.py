@@ -76,7 +76,8 @@ class _LeftWork:
         self, work: StartedWork, dependencies: Sequence[object], step: str | None, *, failure: type | None
     ) -> None:
         """`failure`: the class of the error or result with which the handler or step has failed."""
-        self._work, self._step = work, step
+        self._work = work
+        self._step = step
         work.has_ended, work.has_failed = True, failure is not None
         self._interrupts = Interrupts()
         self._search = SessionSearch(dependencies, only_direct=failure is None)

@@ -24,7 +24,8 @@ YIELDED: dict[tuple[int, int], Sequence[object]] = {}
 class SessionSearch:
     def __init__(self, dependencies: Sequence[object], *, only_direct: bool) -> None:
         """With `only_direct`, a call must have the session as an argument or enclosed variable."""
-        self._dependencies, self._only_direct = dependencies, only_direct
+        self._dependencies = dependencies
+        self._only_direct = only_direct
         self._in_context = list(filter(_is_session, copy_context().values()))
         self.sessions = list(filter(_is_session, _nearest([*dependencies, *self._in_context], _parts_of).values()))
         self._without_session: dict[int, object] = {}

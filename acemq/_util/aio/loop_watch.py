@@ -26,7 +26,10 @@ class LoopWatch:
         At each threshold, the thread calls `on_block` with the frame of the loop and the seconds of the block. With
         each answer, the loop calls `on_answer` with the seconds that the answer has taken.
         """
-        self._interval, self._thresholds, self._on_block, self._on_answer = interval, thresholds, on_block, on_answer
+        self._interval = interval
+        self._thresholds = thresholds
+        self._on_block = on_block
+        self._on_answer = on_answer
         self.loop = asyncio.get_running_loop()
         self._thread_id = threading.get_ident()
         self._is_over = threading.Event()

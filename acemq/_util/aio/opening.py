@@ -17,7 +17,8 @@ class Opening[T]:
     """
 
     def __init__(self, what: str, open: Callable[[], Awaitable[T]], close: Callable[[T], Awaitable[object]]) -> None:
-        self._what, self._open = what, open
+        self._what = what
+        self._open = open
         self._used = False
         # With `T` in these two, type checkers would take this class as invariant.
         self._close: Callable[[Any], Awaitable[object]] = close

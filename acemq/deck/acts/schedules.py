@@ -13,17 +13,17 @@ from acemq.ops.jobs import schedules as ops
 
 async def _trigger_form(visit: Visit) -> ActForm:
     record = await visit.jobs.schedules.get(visit.fields.required("schedule"))
+    inputs = [FormInput("for", "For a missed time", hint="Such as 2027-01-13T02:30, in UTC. Empty: for now.")]
+    if record.scope is Scope.NODE:
+        inputs.append(FormInput("node", "Node"))
+    inputs.append(FormInput("force", "Also if its last job has not ended, or this time has a job", "tick"))
     return ActForm(
         heading=f"Trigger {record.name}",
         lead=f"This enqueues a job of {record.call.task} in {record.call.queue}, also if the schedule is disabled.",
         button="Trigger",
         to=address("acts", "trigger-schedule", schedule=record.name, **visit.fields.only("form")),
         back=address("schedules", record.name),
-        inputs=[
-            FormInput("for", "For a missed time", hint="Such as 2027-01-13T02:30, in UTC. Empty: for now."),
-            *([FormInput("node", "Node")] if record.scope is Scope.NODE else []),
-            FormInput("force", "Also if its last job has not ended, or this time has a job", "tick"),
-        ],
+        inputs=inputs,
     )
 
 

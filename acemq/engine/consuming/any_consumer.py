@@ -37,7 +37,9 @@ class AnyConsumer(Closable):
         self._env = settler.env
         self.counters = settler.recorder.counters
         self.lag = LagMeter(self._env.clock)
-        self._subscriber, self._stop, self._drain_timeout = subscriber, stop, drain_timeout
+        self._subscriber = subscriber
+        self._stop = stop
+        self._drain_timeout = drain_timeout
 
     @property
     def queues(self) -> tuple[str, ...]:

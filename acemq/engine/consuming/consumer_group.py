@@ -21,7 +21,8 @@ class ConsumerGroup(Closable):
 
     def __init__(self, queue: str, member: OpenMember, *, drain_timeout: Callable[[], timedelta]) -> None:
         self.queue = queue
-        self._member, self._drain_timeout = member, drain_timeout
+        self._member = member
+        self._drain_timeout = drain_timeout
         self._members: list[Consumer] = []
         self._leaving: list[Consumer] = []
         self._closed_counters = ConsumerCounters()

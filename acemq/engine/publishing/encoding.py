@@ -71,8 +71,12 @@ class Encoder:
         self, transport: Transport, *, codecs: Codecs, origin: str, correlate: bool, interop: bool, clock: Clock
     ) -> None:
         """`correlate` and `interop` are the options of the connection."""
-        self._transport, self.codecs, self._origin, self._clock = transport, codecs, origin, clock
-        self.correlate, self.interop = correlate, interop
+        self._transport = transport
+        self.codecs = codecs
+        self._origin = origin
+        self._clock = clock
+        self.correlate = correlate
+        self.interop = interop
         self.has_quorum_delay_queues = False
         self.read_back = ReadBack(codecs)
         self.hash_key = transport.hash_key if implements(transport, DividesTopics) else None

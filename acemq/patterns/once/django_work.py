@@ -37,7 +37,8 @@ class DjangoWorkSource:
     ) -> None:
         check_inbox(inbox)
         self.failures_to = failures_to
-        self._alias, self.inbox = alias, inbox
+        self._alias = alias
+        self.inbox = inbox
         self._find_outbox = find_outbox
         self.django_alias: str | None = alias
 
@@ -67,7 +68,9 @@ class DjangoWork:
     def __init__(
         self, alias: str, inbox: DbIdempotencyStore, find_outbox: Callable[[], Outbox | None], handler: str
     ) -> None:
-        self._alias, self.inbox, self._handler = alias, inbox, handler
+        self._alias = alias
+        self.inbox = inbox
+        self._handler = handler
         self._find_outbox = find_outbox
         self._database: Any = connections[alias]
         self.others = OtherSessions(handler)

@@ -102,7 +102,8 @@ class FaultCounter:
 
 class _FaultGroup:
     def __init__(self, sample: str, failure: FailureInfo) -> None:
-        self._sample, self._failure = sample, failure
+        self._sample = sample
+        self._failure = failure
         self._text = SharedText(failure.reason)
         self._count = 0
         self._first = self._last = failure.at
@@ -115,7 +116,9 @@ class _FaultGroup:
         """A refused duplicate only counts. It stands for its fault until a message with the real error comes."""
         self._count += 1
         if self.has_only_duplicates and not failure.original_faults:
-            self._sample, self._failure, self._text = id, failure, SharedText(failure.reason)
+            self._sample = id
+            self._failure = failure
+            self._text = SharedText(failure.reason)
         elif failure.text != self._failure.text and not failure.original_faults:
             self._text.add(failure.reason)
         if failure.at is not None:

@@ -33,7 +33,8 @@ class FollowingClock:
 
     def _switch(self, clocks: list[Clock]) -> None:
         # A store outlives a harness, so its seconds must not jump.
-        self._clocks, self._offset = clocks, self.monotonic() - clocks[-1].monotonic()
+        self._offset = self.monotonic() - clocks[-1].monotonic()
+        self._clocks = clocks
 
 
 DEFAULT_CLOCK = FollowingClock()

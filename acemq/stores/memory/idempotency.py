@@ -27,7 +27,8 @@ class MemoryIdempotencyStore:
         """`most`: number of remembered keys. Above it the key that was confirmed first is forgotten; active claims
         stay."""
         check_range("most", most, 1)
-        self._max_keys, self._clock = most, clock
+        self._max_keys = most
+        self._clock = clock
         self._token = 0
         self._active: dict[str, _ClaimEntry] = {}
         self._confirmed: OrderedDict[str, _ClaimEntry] = OrderedDict()

@@ -26,7 +26,9 @@ class TableStore(DeferrableStore):
         self, source: EngineSource, name: str, define: Callable[[str, MetaData, str | None], Table], *, part: str
     ) -> None:
         """`define`: adds the table to a `MetaData`. `part`: the store's name in `acemq tables create --only`."""
-        self._source, self._define, self._part = source, define, part
+        self._source = source
+        self._define = define
+        self._part = part
         self.name = check_identifier("table", name)
         self._metadata = store_metadata(source.options["schema"])
         self._table = define(name, self._metadata, None)

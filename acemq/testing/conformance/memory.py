@@ -18,7 +18,8 @@ class MemoryFaults:
     """`Faults` by the controls of a memory broker."""
 
     def __init__(self, broker: MemoryBroker, names: dict[int, str]) -> None:
-        self._broker, self._names = broker, names
+        self._broker = broker
+        self._names = names
 
     async def cut(self) -> None:
         self._broker.disconnect("cut by a scenario")

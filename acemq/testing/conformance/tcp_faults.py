@@ -48,7 +48,9 @@ class TcpFaults:
         readdress: Readdress | None = None,
     ) -> None:
         self._upstream = urlsplit(upstream)
-        self._restart, self._wipe, self._block = restart, wipe, block
+        self._restart = restart
+        self._wipe = wipe
+        self._block = block
         self._readdress = readdress
         self._loop = asyncio.SelectorEventLoop()  # The default loop of Windows has no `add_reader`.
         self._thread = threading.Thread(target=self._loop.run_forever, name="acemq conformance proxy", daemon=True)

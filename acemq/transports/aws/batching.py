@@ -69,7 +69,8 @@ class Batcher:
     """
 
     def __init__(self, server: AwsReconnector, call: BatchCall) -> None:
-        self._server, self._call = server, call
+        self._server = server
+        self._call = call
         self.coalescer = Coalescer[BatchEntry, PublishResult](
             self._run_tracked,
             max_concurrent=call.max_concurrent,

@@ -40,8 +40,12 @@ _COMMON_NOT_AUTHORIZED = frozenset({"AccessDenied", "AccessDeniedException", "No
 _EXPIRED = frozenset({"ExpiredToken", "ExpiredTokenException", "RequestExpired"})
 _NOT_AUTHENTICATED = frozenset(
     {
-        *("InvalidClientTokenId", "UnrecognizedClientException", "MissingAuthenticationToken"),
-        *("SignatureDoesNotMatch", "InvalidSignatureException", "IncompleteSignature"),
+        "InvalidClientTokenId",
+        "UnrecognizedClientException",
+        "MissingAuthenticationToken",
+        "SignatureDoesNotMatch",
+        "InvalidSignatureException",
+        "IncompleteSignature",
     }
 )
 

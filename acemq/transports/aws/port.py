@@ -49,7 +49,8 @@ class AwsTransport(LifeCycle[AwsParts]):
 
     def __init__(self, region: str, options: AwsOptions) -> None:
         super().__init__(server_name(region, options.endpoint), options.clock, options.on_change, log)
-        self.region, self.options = region, options
+        self.region = region
+        self.options = options
         self._warned_queues: set[str] = set()
 
     # State

@@ -27,7 +27,8 @@ log = logging.getLogger("acemq.aws")
 
 class PrivateQueues:
     def __init__(self, server: AwsReconnector, bindings: AwsBindings) -> None:
-        self._server, self._bindings = server, bindings
+        self._server = server
+        self._bindings = bindings
         self._owner = with_legal_characters(server.options.name.rpartition("@")[0] or server.options.name)[:128]
         """The name of the client, without its host."""
         self.urls: dict[str, str] = {}

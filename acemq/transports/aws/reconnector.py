@@ -53,7 +53,8 @@ class AwsClients:
     """The clients of one session. Each is made at its first use."""
 
     def __init__(self, session: AwsSession, wait_seconds: int) -> None:
-        self._session, self._wait_seconds = session, wait_seconds
+        self._session = session
+        self._wait_seconds = wait_seconds
         self._made: dict[tuple[Service, bool], Any] = {}
         self._stack = AsyncExitStack()
         self._making = asyncio.Lock()
@@ -91,7 +92,8 @@ class AwsReconnector(BaseReconnector):
             on_change=on_change,
             failures=FailureLog(log),
         )
-        self.region, self.options = region, options
+        self.region = region
+        self.options = options
         self.time = self._loop.time
         self.answered_at = options.clock.monotonic()
         self.partition = "aws"

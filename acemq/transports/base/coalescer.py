@@ -12,7 +12,9 @@ class BatchRequest[Item, Answer]:
     __slots__ = ("deadline", "future", "is_sent", "items")
 
     def __init__(self, items: Sequence[Item], future: asyncio.Future[Sequence[Answer]], deadline: float) -> None:
-        self.items, self.future, self.deadline = items, future, deadline
+        self.items = items
+        self.future = future
+        self.deadline = deadline
         self.is_sent = False
         """Sent to the server, so that it can no longer be withdrawn."""
 

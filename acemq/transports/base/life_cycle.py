@@ -48,7 +48,10 @@ class LifeCycle[P: OpenParts](ABC):
         """`name` stands for the transport in errors."""
         if on_change is not None:
             check_plain_function("on_change", on_change, "takes a TransportState")
-        self._name, self._clock, self._on_change, self._log = name, clock, on_change, log
+        self._name = name
+        self._clock = clock
+        self._on_change = on_change
+        self._log = log
         self._phase = Phase.NEW
         self._since = clock.now()
         self._parts: P | None = None

@@ -69,9 +69,12 @@ class BaseReconnector(ABC):
         self.last_error: str | None = None
         self.last_error_at: datetime | None = None
         self.has_failed_permanently = False
-        self._clock, self._pause_clock, self._backoff = clock, pause_clock, backoff
+        self._clock = clock
+        self._pause_clock = pause_clock
+        self._backoff = backoff
         self._between_rounds = InterruptibleSleep(pause_clock)
-        self._on_change, self._failures = on_change, failures
+        self._on_change = on_change
+        self._failures = failures
         self._loop = asyncio.get_running_loop()
         self._supervisor: asyncio.Task[None] | None = None
         self._is_stopping = False

@@ -82,7 +82,8 @@ def commits_in(found: list[TopicPartition]) -> dict[Partition, Commit]:
 
 class Admin:
     def __init__(self, cluster: Cluster, commits: CommitReader) -> None:
-        self._cluster, self._commits = cluster, commits
+        self._cluster = cluster
+        self._commits = commits
 
     # Topics
 

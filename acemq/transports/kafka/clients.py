@@ -39,7 +39,8 @@ class Clients:
     """The settings that all clients of a transport share, and the threads that still run."""
 
     def __init__(self, address: KafkaAddress, options: KafkaOptions) -> None:
-        self.address, self.options = address, options
+        self.address = address
+        self.options = options
         self.credentials: Credentials | None = None
         self.threads: set[ClientThread[Any]] = set()
         self.is_closed = False
@@ -157,7 +158,9 @@ class ClientThread[C: Consumer | Producer | AdminClient](ABC):
         self._loop = asyncio.get_running_loop()
         self._has_work = threading.Event()
         self._generation = clients.generation
-        self._kind, self._defaults, self._fixed = kind, defaults, fixed or {}
+        self._kind = kind
+        self._defaults = defaults
+        self._fixed = fixed or {}
         self._certificates = clients.read_certificates()
         self._has_connection_error = False
         self._compare_at = 0.0

@@ -52,7 +52,8 @@ class _AdminThread(ClientThread[AdminClient]):
         self, clients: Clients, on_error: Callable[[KafkaError], None], replace: Callable[[_AdminThread], None]
     ) -> None:
         self.made_at = time.monotonic()
-        self._report, self._replace = on_error, replace
+        self._report = on_error
+        self._replace = replace
         super().__init__(clients, AdminClient, "watches Kafka", {})
 
     def _step(self) -> None:

@@ -209,10 +209,8 @@ class Declarations:
         """Create the topics, and the entries of all but private queues."""
         registry = self._registry
         before = dict(registry.entries)
-        named = [
-            *(each.name for each, _ in layout.exchanges if each.external),
-            *(each.name for each in layout.external),
-        ]
+        named = [each.name for each, _ in layout.exchanges if each.external]
+        named += [each.name for each in layout.external]
         if absent := [name for name in named if name not in topics]:
             raise no_topic(absent[0])
         entries: dict[str, Owner] = {new.key: self._settled_exchange(new, topics) for _, new in layout.exchanges}
@@ -292,10 +290,8 @@ class Declarations:
         registry = self._registry
         expiry = time.time() + PRIVATE_SECONDS
         private = [replace(entry, expires_at=expiry) for _, entry in layout.queues if entry.kind == "private"]
-        readers: list[tuple[QueueEntry | BindingEntry, str]] = [
-            *((entry, entry.topic) for entry in private),
-            *((entry, registry.exchanges[entry.exchange].topic) for _, entry in layout.bindings),
-        ]
+        readers: list[tuple[QueueEntry | BindingEntry, str]] = [(entry, entry.topic) for entry in private]
+        readers += [(entry, registry.exchanges[entry.exchange].topic) for _, entry in layout.bindings]
         if missing := [(entry, topic) for entry, topic in readers if entry.key not in registry.entries]:
             topics = await self._admin.topics([topic for _, topic in missing])
             sources = {_reader_of(entry): topics[topic] for entry, topic in missing if topic in topics}

@@ -32,7 +32,10 @@ class Intake:
         on_added: Callable[[Feed], None],
     ) -> None:
         self._unmatched = unmatched
-        self._entry, self._registry, self._tables, self._on_added = entry, registry, tables, on_added
+        self._entry = entry
+        self._registry = registry
+        self._tables = tables
+        self._on_added = on_added
         self._waiting: deque[tuple[Feed, list[Message], int]] = deque()
         self._has_work = TimedEvent()
         self._checked = 0

@@ -58,7 +58,9 @@ class GroupMember(ClientThread[Consumer]):
         self.trusted_until = 0.0
         """After this `time.monotonic()`, as when the process was frozen, the group may have gone on without it."""
         self.problem: str | None = None
-        self._group, self._topic, self._events = group, topic, events
+        self._group = group
+        self._topic = topic
+        self._events = events
         self._session = clients.options.session_timeout.total_seconds()
         self._assignments: dict[int, Assignment] = {}
         self._requests: deque[tuple[Commits, asyncio.Future[bool]]] = deque()

@@ -40,7 +40,10 @@ class Backlog(NamedTuple):
 
 class Positions:
     def __init__(self, admin: Admin, registry: Registry, tables: Tables, writer: RecordWriter) -> None:
-        self._admin, self._registry, self._tables, self._writer = admin, registry, tables, writer
+        self._admin = admin
+        self._registry = registry
+        self._tables = tables
+        self._writer = writer
 
     async def inputs_of(self, entry: QueueEntry) -> list[QueueInput]:
         sources = self._registry.sources_of(entry)

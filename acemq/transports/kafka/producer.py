@@ -126,7 +126,8 @@ class RecordWriter:
     """The producers of a transport. They are made at their first use, and again after one has stopped."""
 
     def __init__(self, clients: Clients, admin: Admin) -> None:
-        self._clients, self._admin = clients, admin
+        self._clients = clients
+        self._admin = admin
         self._producers: dict[bool, _ProducerThread] = {}
         self._unanswered: set[_Sending] = set()
         self._turn = asyncio.Lock()

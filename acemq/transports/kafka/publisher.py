@@ -60,8 +60,12 @@ class KafkaPublisher:
         declarations: Declarations,
         writer: RecordWriter,
     ) -> None:
-        self._limit, self._admin = limit, admin
-        self._cluster, self._registry, self._declarations, self._writer = cluster, registry, declarations, writer
+        self._limit = limit
+        self._admin = admin
+        self._cluster = cluster
+        self._registry = registry
+        self._declarations = declarations
+        self._writer = writer
         self.delayed_to: set[str] = set()
         """The queues and exchanges for which this connection has delayed a message."""
         self._routes: dict[tuple[str, str], _Route] = {}

@@ -134,10 +134,8 @@ class Registry:
         """Return the bindings and marks that end with an entry, and then the entry."""
         entries = self.entries.values()
         if isinstance(entry, ExchangeEntry):
-            return [
-                *(each for each in entries if isinstance(each, BindingEntry) and each.exchange == entry.name),
-                entry,
-            ]
+            bindings = [each for each in entries if isinstance(each, BindingEntry) and each.exchange == entry.name]
+            return [*bindings, entry]
         of_queues = (each for each in entries if isinstance(each, BindingEntry | MarkEntry))
         return [*(each for each in of_queues if each.queue == entry.name), entry]
 

@@ -45,7 +45,10 @@ class StuckDelays:
         self, admin: Admin, registry: Registry, tables: Tables, *, own_names: Sequence[Container[str]]
     ) -> None:
         """`own_names`: the destinations that concern this connection."""
-        self._admin, self._registry, self._tables, self._own_names = admin, registry, tables, own_names
+        self._admin = admin
+        self._registry = registry
+        self._tables = tables
+        self._own_names = own_names
         self._is_watching = False
         self._text = ""
         self._seen_at = -inf

@@ -80,7 +80,8 @@ class Tables:
     """The tables of a transport. They share a fetcher of their own, so that no backlog of a queue delays them."""
 
     def __init__(self, clients: Clients, admin: Admin) -> None:
-        self._clients, self._admin = clients, admin
+        self._clients = clients
+        self._admin = admin
         self._fetcher: Fetcher | None = None
         self._letters: dict[Partition, LetterIndex] = {}
 

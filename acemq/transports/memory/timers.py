@@ -29,7 +29,8 @@ class TimerQueue:
     """Timers of one broker, the earliest first. All methods except `_on_alarm` run under the broker's lock."""
 
     def __init__(self, clock: Clock, links: Sequence[ClientLink], wake: Callable[[], None]) -> None:
-        self._clock, self._links = clock, links
+        self._clock = clock
+        self._links = links
         self._wake = WeakMethod(
             wake
         )  # weak, so that a broker is freed with its last user and not by the garbage collector

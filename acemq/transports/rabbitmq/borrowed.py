@@ -280,7 +280,9 @@ class _Frames:
     """Stands for the queue from which a channel of aiormq reads. Frames that acemq handles do not reach it."""
 
     def __init__(self, channel: int, queue: asyncio.Queue[tuple[int, FrameType]], protocol: _BorrowedProtocol) -> None:
-        self._channel, self._queue, self._protocol = channel, queue, protocol
+        self._channel = channel
+        self._queue = queue
+        self._protocol = protocol
         self.get = queue.get
         self.task_done = queue.task_done
 
@@ -297,7 +299,8 @@ class _Writer(asyncio.Transport):
 
     def __init__(self, driver: aiormq.Connection, protocol: AmqpProtocol) -> None:
         super().__init__()
-        self._driver, self._protocol = driver, protocol
+        self._driver = driver
+        self._protocol = protocol
         self._queue = cast("asyncio.Queue[ChannelFrame]", cast("Any", driver).write_queue)
         self._waiting: deque[ChannelFrame] = deque()
         """Frames for which the queue of aiormq has no room."""

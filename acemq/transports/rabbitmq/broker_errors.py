@@ -80,7 +80,8 @@ class Refusal:
     ) -> None:
         self.error = error
         self._exchange = "" if exchange == _DEFAULT_EXCHANGE else exchange
-        self._routing_key, self._max_body_bytes = routing_key, max_body_bytes
+        self._routing_key = routing_key
+        self._max_body_bytes = max_body_bytes
 
     @staticmethod
     def parse(reason: CloseReason) -> Refusal | None:

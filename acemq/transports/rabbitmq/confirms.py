@@ -24,7 +24,8 @@ class PendingBatch:
     __slots__ = ("_answered", "batch", "deadline", "exchanges", "results", "returned", "unresolved")
 
     def __init__(self, batch: Sequence[Outgoing], deadline: float) -> None:
-        self.batch, self.deadline = batch, deadline
+        self.batch = batch
+        self.deadline = deadline
         self.results: list[PublishResult | None] = [None] * len(batch)
         self.unresolved = len(batch)
         self.returned: dict[int, Unroutable] | None = None

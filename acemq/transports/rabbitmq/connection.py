@@ -76,7 +76,8 @@ class AmqpConnection:
     """Whether objects that exist may be declared again, to compare them. AMQP has no other way."""
 
     def __init__(self, driver: aiormq.Connection, protocol: AmqpProtocol, endpoint: str, heartbeat: int) -> None:
-        self.protocol, self.endpoint = protocol, endpoint
+        self.protocol = protocol
+        self.endpoint = endpoint
         self.connected_at = asyncio.get_running_loop().time()
         self.blocked: str | None = None
         """The broker's reason while it accepts no publishes on this connection."""

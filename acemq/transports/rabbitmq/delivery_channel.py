@@ -31,7 +31,8 @@ class DeliveryChannel(ABC):
 
     def __init__(self, connection: AmqpConnection, queue: str, *, counts_deliveries: bool | None) -> None:
         """`counts_deliveries`: whether the queue does, or `None` if that is not known."""
-        self.connection, self.queue = connection, queue
+        self.connection = connection
+        self.queue = queue
         self.close_reason: CloseReason | None = None
         self._counts_deliveries = counts_deliveries
         self._tag = 0

@@ -158,7 +158,9 @@ class ExclusiveLock:
         self._prefetch = prefetch
         self._spare = spare_name(queue)
         self._marker = marker_name(queue)
-        self._locks, self._topology, self._is_orphaned = locks, topology, is_orphaned
+        self._locks = locks
+        self._topology = topology
+        self._is_orphaned = is_orphaned
         self._held_on: AmqpConnection | None = None
         self._declared_on: dict[str, AmqpConnection] = {}
         """The connection on which each queue of the lock may exist, even if the broker did not answer in time."""

@@ -180,8 +180,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         connections: int,
     ) -> None:
         super().__init__(name, clock, on_change, log)
-        self._address, self._authenticator = address, authenticator
-        self._reconnect, self._connections = reconnect, connections
+        self._address = address
+        self._authenticator = authenticator
+        self._reconnect = reconnect
+        self._connections = connections
         self._capabilities = capabilities.SHARED_CONNECTION if connections == 1 else capabilities.SEPARATE_CONNECTIONS
         notes = (*self._capabilities.notes, *exposure_notes(authenticator.tls))
         self._capabilities = replace(self._capabilities, notes=notes)

@@ -60,7 +60,10 @@ class PrefetchMark:
 
     def __init__(self, queue: str, prefetch: int, has_lock: Callable[[AmqpConnection], bool], *, follows: bool) -> None:
         """`follows`: whether a higher mark takes the place of `prefetch`. Otherwise the mark is only raised."""
-        self._queue, self._prefetch, self._has_lock, self._follows = queue, prefetch, has_lock, follows
+        self._queue = queue
+        self._prefetch = prefetch
+        self._has_lock = has_lock
+        self._follows = follows
         self._has_warned = False
 
     async def prepare(self, channel: ConsumerChannel) -> int:

@@ -83,7 +83,8 @@ class _Assembler:
     __slots__ = ("body", "body_left", "channel", "expected_type", "handler", "is_handled", "properties")
 
     def __init__(self, channel: int, handler: ChannelHandler) -> None:
-        self.channel, self.handler = channel, handler
+        self.channel = channel
+        self.handler = handler
         self.is_handled = False
         self.expected_type = METHOD
         """The only type of frame that may come next."""

@@ -65,7 +65,9 @@ class _CheckedFrames:
     """`PublishFrames` that also check recent refusals. Once there are none, `on_over` restores the plain ones."""
 
     def __init__(self, plain: PublishFrames, refused: RecentRefusals, on_over: Callable[[], None]) -> None:
-        self._plain, self._recent_refusals, self._on_over = plain, refused, on_over
+        self._plain = plain
+        self._recent_refusals = refused
+        self._on_over = on_over
 
     def append_to(self, out: list[bytes], message: Outgoing) -> int:
         refusals = self._recent_refusals.current()
@@ -229,7 +231,9 @@ class AmqpPublisher:
         check_exchange: Callable[[AmqpConnection, str], Awaitable[None]],
     ) -> None:
         """`check_exchange` raises for an exchange that cannot be published to."""
-        self._reconnector, self._clock, self._check_exchange = reconnector, clock, check_exchange
+        self._reconnector = reconnector
+        self._clock = clock
+        self._check_exchange = check_exchange
         self._loop = asyncio.get_running_loop()
         self._channel: _PublishChannel | None = None
         self._channel_changed = Condition()

@@ -33,7 +33,9 @@ class PullerPool:
     """Keeps a channel for each pulled queue, because pulled messages are settled on it. Closes only idle ones."""
 
     def __init__(self, reconnector: Reconnector, topology: DeclaredTopology, unseen: UnseenDeliveries) -> None:
-        self._reconnector, self._topology, self._unseen = reconnector, topology, unseen
+        self._reconnector = reconnector
+        self._topology = topology
+        self._unseen = unseen
         self._by_queue: OrderedDict[str, _QueuePuller] = OrderedDict()
 
     async def pull(self, queue: str, most: int, wait: float) -> Sequence[Delivery]:
@@ -65,7 +67,10 @@ class _QueuePuller:
     def __init__(
         self, queue: str, reconnector: Reconnector, topology: DeclaredTopology, unseen: UnseenDeliveries
     ) -> None:
-        self._queue, self._reconnector, self._topology, self._unseen = queue, reconnector, topology, unseen
+        self._queue = queue
+        self._reconnector = reconnector
+        self._topology = topology
+        self._unseen = unseen
         self._channel: GetChannel | None = None
         self._queue_seen_on: AmqpConnection | None = None
         """Connection on which the queue existed. On a later one it may have to be declared again."""

@@ -38,7 +38,8 @@ class Reconnector(BaseReconnector):
         super().__init__(
             name, clock=clock, pause_clock=clock, backoff=reconnect, on_change=on_change, failures=failures
         )
-        self.address, self._authenticator = address, authenticator
+        self.address = address
+        self._authenticator = authenticator
         self.endpoint = ",".join(map(address.endpoint, address.hosts))
         self._connection: AmqpConnection | None = None
         self._next_host = random.randrange(len(address.hosts))

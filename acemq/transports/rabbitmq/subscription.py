@@ -83,12 +83,20 @@ class Subscription:
         on_closed: Callable[[Subscription], None],
     ) -> None:
         """`lock`: only for an exclusive subscription."""
-        self.queue, self.prefetch, self.name, self.options, self.topology = queue, prefetch, name, options, topology
+        self.queue = queue
+        self.prefetch = prefetch
+        self.name = name
+        self.options = options
+        self.topology = topology
         self._make_channel = ConsumerChannel if options.offset is None else StreamChannel
-        self._sink, self._reconnector, self._clock, self._on_closed = sink, reconnector, clock, on_closed
+        self._sink = sink
+        self._reconnector = reconnector
+        self._clock = clock
+        self._on_closed = on_closed
         self._state = SubscriptionState(phase=SubscriptionPhase.RECOVERING, since=clock.now(), generation=0)
         self._target = _Target.DELIVERIES
-        self._lock, self._unseen = lock, unseen
+        self._lock = lock
+        self._unseen = unseen
         self._mark: PrefetchMark | None = None
         if lock is not None and options.prefetch_mark is not None:
             self._mark = PrefetchMark(queue, prefetch, lock.is_held_on, follows=options.prefetch_mark == "follow")

@@ -73,7 +73,8 @@ class DeclaredTopology:
     """Topology on the broker, as far as this transport has declared or checked it."""
 
     def __init__(self, reconnector: Reconnector, clock: Clock) -> None:
-        self._reconnector, self._clock = reconnector, clock
+        self._reconnector = reconnector
+        self._clock = clock
         self._known: dict[_Key, Declaration] = {}
         self._applied: dict[_Key, Declaration] = {}
         self.read_as_streams: set[str] = set()

@@ -53,7 +53,9 @@ class UnackedDeliveries:
         channel."""
         self.deliveries: dict[int, Delivery] = {}
         """Unsettled deliveries, in the order of their tags."""
-        self._protocol, self._channel, self._delays_acks = protocol, channel, delays_acks
+        self._protocol = protocol
+        self._channel = channel
+        self._delays_acks = delays_acks
         self.on_settled: Callable[[], None] | None = None
         """Called at the end of a turn with settlements, when there may be room for more deliveries."""
         self.on_requeue: Callable[[], None] | None = None

@@ -34,7 +34,9 @@ class UnseenDeliveries:
         clock: Clock,
         capabilities_of: Callable[[str], Capabilities],
     ) -> None:
-        self._publisher, self._reconnector, self._clock = publisher, reconnector, clock
+        self._publisher = publisher
+        self._reconnector = reconnector
+        self._clock = clock
         self._capabilities_of = capabilities_of
         self._copies: set[asyncio.Task[None]] = set()
 

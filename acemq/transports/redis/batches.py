@@ -32,7 +32,9 @@ class QueueBatches[Item, Answer]:
         `sends_late`: such items are still sent.
         """
         self._sends_late = sends_late
-        self._run, self._unsent, self._unanswered = run, unsent, unanswered
+        self._run = run
+        self._unsent = unsent
+        self._unanswered = unanswered
         self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
         self._prune_at = MAX_IDLE_QUEUES
 

@@ -63,7 +63,8 @@ class Database(ABC):
     """Whether the database can stop answering without an error."""
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
-        self.address, self.options = address, options
+        self.address = address
+        self.options = options
         self.dialect: Dialect = address.dialect
         self.tables = TableNames.of(self.dialect.name, options.prefix, options.schema)
         self.statements = _statements(address.dialect, self.tables)

@@ -18,7 +18,8 @@ from .options import DatabaseOptions
 
 class MessageTables:
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
-        self._address, self._options = address, options
+        self._address = address
+        self._options = options
         names = TableNames.of(address.dialect.name, options.prefix, options.schema)
         self.location = TableLocation(address.url, names.schema or None, f"{names.prefix}message", options.engine)
 

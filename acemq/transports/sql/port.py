@@ -101,7 +101,8 @@ class SqlTransport(LifeCycle[SqlParts]):
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
         super().__init__(address.endpoint, options.clock, options.on_change, log)
-        self._address, self._options = address, options
+        self._address = address
+        self._options = options
         self._capabilities = _capabilities_of(address, options)
         self._max_packet_bytes = MAX_MESSAGE_BYTES
         """Largest message that the database accepts. `max_message` may allow less."""

@@ -57,7 +57,9 @@ class Reconnector(BaseReconnector):
         """The time at which the connection was last made or lost."""
         self.answered_at = 0.0
         """When the database last answered, by the event loop's clock."""
-        self._on_loss, self._on_reconnect, self._probe = on_loss, on_reconnect, probe
+        self._on_loss = on_loss
+        self._on_reconnect = on_reconnect
+        self._probe = probe
         self._free_connections = asyncio.Semaphore(options.pool)
         self._probe_connection = asyncio.Semaphore(1)
         """Reserved for probes: work on all other connections may be waiting for a lock."""

@@ -35,7 +35,9 @@ class TopologyContext:
     """The values that the functions here need from their transport."""
 
     def __init__(self, statements: Statements, capabilities: Capabilities, instance_id: str) -> None:
-        self.statements, self.capabilities, self.instance_id = statements, capabilities, instance_id
+        self.statements = statements
+        self.capabilities = capabilities
+        self.instance_id = instance_id
 
 
 def apply(

@@ -28,7 +28,8 @@ class QuietPeriod:
     """The time in which no byte has passed through a connection."""
 
     def __init__(self, since: int, *, is_in_call: bool = False) -> None:
-        self.since, self.is_in_call = since, is_in_call
+        self.since = since
+        self.is_in_call = is_in_call
         self.traffic: Traffic | None = None
         self.is_answer_due = is_in_call
         self.turns = 0

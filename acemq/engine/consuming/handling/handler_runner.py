@@ -69,7 +69,9 @@ class HandlerRunner:
             self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
         if around is not None:
             self._call_limited = around(self._call_limited)
-        self._queue, self._time_limit, self._context = queue, time_limit, context
+        self._queue = queue
+        self._time_limit = time_limit
+        self._context = context
         self._telemetry = env.telemetry
         self._clock = env.clock
         self._report = env.report

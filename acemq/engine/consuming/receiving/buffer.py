@@ -57,8 +57,12 @@ class PrefetchBuffer:
         self.paused = False
         self.is_suspended = False
         """No delivery may start, because another consumer may have taken over the exclusive queue."""
-        self._queue, self._settle, self._clock = queue, settle, clock
-        self._keeps_order, self._on_return, self._return_uncounted = keeps_order, on_return, return_uncounted
+        self._queue = queue
+        self._settle = settle
+        self._clock = clock
+        self._keeps_order = keeps_order
+        self._on_return = on_return
+        self._return_uncounted = return_uncounted
         self._subscription: Subscription | None = None
         self._has_paused_subscription = False
         self._timer: Timer | None = None

@@ -43,7 +43,10 @@ class GroupOrder:
 
         `in_place`: the consumer keeps the order by itself, as that of a partition does.
         """
-        self._queue, self._env, self._buffer, self._unfinished = queue, env, buffer, unfinished
+        self._queue = queue
+        self._env = env
+        self._buffer = buffer
+        self._unfinished = unfinished
         self._in_place = in_place
         self._started: WeakKeyDictionary[Delivery, _FirstStart] = WeakKeyDictionary()
         self._positions = count()

@@ -69,7 +69,9 @@ class _TrackedLease(msgspec.Struct):
 
 class LeaseKeeper:
     def __init__(self, transport: Transport, clock: Clock, telemetry: Telemetry) -> None:
-        self._transport, self._clock, self._telemetry = transport, clock, telemetry
+        self._transport = transport
+        self._clock = clock
+        self._telemetry = telemetry
         self._tracked: dict[int, _TrackedLease] = {}
         self._timer: Timer | None = None
         self._timer_at = 0.0

@@ -90,7 +90,8 @@ class Subscriber:
 
         `on_changed`: called when the subscription has started, and whenever its state changes.
         """
-        self.queue, self.name = queue, name
+        self.queue = queue
+        self.name = name
         self.in_work = in_work
         """See `KnowsWork`."""
         self.least_fetch = 1
@@ -118,11 +119,16 @@ class Subscriber:
             queue, env, settler, self.buffer, poison, keeps_order=exclusive or settler.in_place
         )
         self._subscribe_instead = subscribe
-        self._env, self.prefetch, self._stop = env, prefetch, stop
+        self._env = env
+        self.prefetch = prefetch
+        self._stop = stop
         self._counters = settler.recorder.counters
         self._options = {"name": name, **(options or {})}
-        self._exclusive, self._extends_prefetch = exclusive, extends_prefetch
-        self._poison, self._on_lost, self._on_changed = poison, on_lost, on_changed
+        self._exclusive = exclusive
+        self._extends_prefetch = extends_prefetch
+        self._poison = poison
+        self._on_lost = on_lost
+        self._on_changed = on_changed
         self._early_deliveries = EarlyDeliveries.of(env, settler, queue)
         self._known_types = known_types
         self._starts_paused = False

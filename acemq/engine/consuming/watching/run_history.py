@@ -22,7 +22,8 @@ class RunHistory:
     def __init__(self, counters: ConsumerCounters, clock: Clock) -> None:
         self.last: dict[CopyTarget, LastRun] = {}
         """The last run for each destination of a message: `none` is a success, and `own queue` a retry."""
-        self._counters, self._clock = counters, clock
+        self._counters = counters
+        self._clock = clock
         self._succeeded = self._failed = 0
         self._minutes: dict[int, tuple[int, int]] = {}
 

@@ -104,9 +104,8 @@ class ReadingScenarios(JobStoreHooks):
         faults = {fault.fault: fault for fault in await bench.store.faults(JobFilter(), 1_000)}
         assert {name: fault.count for name, fault in faults.items()} == {"f1": 5, "f2": 10, "f3": 15}
         first = faults["f1"]
-        assert (first.reason, first.error_type, first.first, first.last) == (
-            *(DeadReason.FATAL, "E1", START, START + SECOND),
-        )
+        assert (first.reason, first.error_type) == (DeadReason.FATAL, "E1")
+        assert (first.first, first.last) == (START, START + SECOND)
         assert (await bench.get(first.sample)).fault == "f1"
         assert first.text == "order #"
         assert [fault.fault for fault in await bench.store.faults(JobFilter(), 15)] == ["f3"], "of the newest"

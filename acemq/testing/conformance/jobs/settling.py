@@ -146,9 +146,8 @@ class OutcomeScenarios(JobStoreHooks):
         assert await bench.settle(outcome) == [True]
         record = await bench.get(job)
         assert (record.state, record.reason, record.abandoned) == (JobState.DEAD, DeadReason.TIMEOUT, True)
-        assert (record.error_type, record.last_error, record.traceback, record.fault) == (
-            *(FAILURE.error_type, FAILURE.text, FAILURE.traceback, FAILURE.fault),
-        )
+        assert (record.error_type, record.last_error) == (FAILURE.error_type, FAILURE.text)
+        assert (record.traceback, record.fault) == (FAILURE.traceback, FAILURE.fault)
         assert record.finished_at == START + 2 * SECOND
         assert (record.fence, record.attempt, record.started_at) == (1, 1, START + SECOND)
         for name in (*fields, "created_at", "content_type", "max_attempts", "revision", "dedupe_key"):

@@ -25,7 +25,10 @@ def tables(metadata: sa.MetaData, database: str, *, prefix: str = "acemq_", sche
 
 class _TableBuilder:
     def __init__(self, metadata: sa.MetaData, database: str, prefix: str, schema: str) -> None:
-        self._metadata, self._database, self._prefix, self._schema = metadata, database, prefix, schema
+        self._metadata = metadata
+        self._database = database
+        self._prefix = prefix
+        self._schema = schema
         self._is_mysql = database in ("mariadb", "mysql")
         self._name: sa.types.TypeEngine[Any]
         self._text: sa.types.TypeEngine[Any]
