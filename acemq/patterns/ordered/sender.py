@@ -35,13 +35,13 @@ from acemq.patterns.base.partition_count import CountCheck
 from acemq.patterns.base.partition_keys import hash_of, key_headers, queues_of
 from acemq.patterns.base.targets import ordered_target, place_on_kafka
 from acemq.patterns.ordered.partition import OrderedCounters
+from acemq.patterns.ordered.settings import OrderedSettings
 from acemq.patterns.ordered.topics import (
     checks_count,
     external_advice,
     writes_its_topic,
 )
 from acemq.stores.outbox import storable_key
-lazy from acemq.patterns.ordered.builder import Ordered
 
 MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
@@ -52,7 +52,7 @@ _NOT_SENT: Exception = PublishRefusedError("not sent")
 class OrderedSender[T]:
     """The sending part of an `OrderedQueue`, whose methods say what each call promises."""
 
-    def __init__(self, described: Ordered[T], counters: OrderedCounters) -> None:
+    def __init__(self, described: OrderedSettings[T], counters: OrderedCounters) -> None:
         self._described = described
         self._counters = counters
         self._name = described.name

@@ -16,15 +16,15 @@ from acemq._util.inspection import implements
 from acemq.core.optional_parts import DividesTopics
 from acemq.core.transport_registry import imitates_topics
 from acemq.engine.connection import runtime_of
-lazy from acemq.patterns.ordered.builder import Ordered
+from acemq.patterns.ordered.settings import OrderedSettings
 
 
-def writes_its_topic(described: Ordered[Any]) -> bool:
+def writes_its_topic(described: OrderedSettings[Any]) -> bool:
     """Whether the queue reads a topic to which its program may also send."""
     return described.source is not None and described.is_external(described.source.topic)
 
 
-def as_on_its_broker[T](described: Ordered[T]) -> Ordered[T]:
+def as_on_its_broker[S: OrderedSettings[Any]](described: S) -> S:
     """Leave out `reading()` if the broker has no topics, and the program's own sends take the topic's place."""
     transport = runtime_of(described.connection).transport
     if implements(transport, DividesTopics) or imitates_topics(transport.capabilities):
@@ -32,7 +32,7 @@ def as_on_its_broker[T](described: Ordered[T]) -> Ordered[T]:
     return replace(described, source=None) if writes_its_topic(described) else described
 
 
-def checks_count(described: Ordered[Any]) -> bool:
+def checks_count(described: OrderedSettings[Any]) -> bool:
     """Whether all senders must have its number of partitions. A topic that it reads has a number of its own."""
     return described.source is None and not described.moves_keys
 
