@@ -1,7 +1,6 @@
 """The parts of an open transport, and the order in which they close."""
 
 import asyncio
-import time
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
@@ -16,16 +15,17 @@ from .cluster import Cluster
 from .commits import CommitReader
 from .declarations import Declarations
 from .fetcher import Fetchers
+from .losses import Losses
 from .options import KafkaAddress, KafkaOptions
 from .positions import Positions
 from .producer import RecordWriter
 from .publisher import KafkaPublisher
+from .reader import ReaderParts
 from .readers import Readers
 from .registry import Registry
 from .stuck_delays import StuckDelays
 from .tables import Tables
 
-_LOSS_SHOWN_SECONDS = 3_600.0
 _LEAST_CLOSING_SECONDS = 0.5
 """Time for the last commits, and for the clients to close, even if the time of a stop is used up."""
 
@@ -34,8 +34,6 @@ class KafkaParts:
     def __init__(self, address: KafkaAddress, options: KafkaOptions, on_change: Callable[[], None]) -> None:
         warn_if_exposed(log, [host for host, _ in address.nodes], options.tls, to_encrypt="kafkas://")
         self.loop = asyncio.get_running_loop()
-        self.lost = Counter[str]()
-        """Offsets that retention has deleted before they were read, by queue."""
         self.unmatched = Counter[str]()
         self.clients = Clients(address, options)
         self.cluster = Cluster(self.clients, self._report_change)
@@ -54,13 +52,23 @@ class KafkaParts:
             writer=self.writer,
         )
         self.fetchers = Fetchers(self.clients)
-        self.readers = Readers(self)
+        self.losses = Losses(on_change)
+        reader_parts = ReaderParts(
+            clients=self.clients,
+            cluster=self.cluster,
+            admin=self.admin,
+            tables=self.tables,
+            registry=self.registry,
+            positions=self.positions,
+            fetchers=self.fetchers,
+            losses=self.losses,
+            unmatched=self.unmatched,
+        )
+        self.readers = Readers(reader_parts, self.declarations)
         self.stuck_delays = StuckDelays(
             self.admin, self.registry, self.tables, own_names=(self.declarations.names, self.publisher.delayed_to)
         )
         self._on_change = on_change
-        self._last_loss: str | None = None
-        self._lost_at = 0.0
         self._renewing = supervise(self.declarations.keep_private_queues, "acemq renews private queues")
 
     async def open(self, within: float, /) -> None:
@@ -82,19 +90,7 @@ class KafkaParts:
     @property
     def problem(self) -> str | None:
         """What degrades the health although the cluster answers."""
-        recent_loss = self._last_loss if time.monotonic() - self._lost_at < _LOSS_SHOWN_SECONDS else None
-        return self.readers.silent_leader or self.stuck_delays.problem or recent_loss
-
-    def report_lost(self, queue: str, count: int, text: str) -> None:
-        self.lost[queue] += count
-        self.report_error(text)
-
-    def report_error(self, text: str) -> None:
-        """Say in the log and the health that a queue has left its group's offset."""
-        log.error("%s", text)
-        self._last_loss = text
-        self._lost_at = time.monotonic()
-        self._on_change()
+        return self.readers.silent_leader or self.stuck_delays.problem or self.losses.recent
 
     async def _finish_writing(self, within: float) -> None:
         with suppress(AcemqError, TimeoutError):

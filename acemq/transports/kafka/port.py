@@ -93,7 +93,7 @@ class KafkaTransport(LifeCycle[KafkaParts]):
             dials=cluster.attempts,
             generation=cluster.generation,
             outstanding=self._parts.writer.outstanding,
-            lost=dict(self._parts.lost),
+            lost=dict(self._parts.losses.lost),
             recent_loss=self._parts.problem,
             unmatched=dict(self._parts.unmatched),
         )

@@ -9,29 +9,34 @@ private queue has no group.
 
 import asyncio
 import time
-from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Iterable
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Collection, Container, Iterable
 from contextlib import suppress
 from math import inf
+from typing import Protocol
 
+import msgspec
 from confluent_kafka import Message
 
 from acemq._util.aio import TaskSet, end_task, supervise
-from acemq.core.transport import LostBy
+from acemq.core.transport import Delivery, LostBy
 from acemq.errors import AcemqError
 from acemq.transports.base.events import Condition, TimedEvent
 from acemq.transports.base.subscription import LeaseHolder
 
 from .admin import Admin, Partition
-from .clients import log
+from .clients import Clients, log
+from .cluster import Cluster
 from .entries import QueueEntry
 from .feed import Feed, FeedProgress, RecordReceipt
+from .fetcher import Fetchers
 from .intake import Intake
+from .losses import Losses
 from .member import Assignment, GroupMember
-from .positions import QueueInput
+from .positions import Positions, QueueInput
+from .registry import Registry
 from .risks import RetentionWatch
-lazy from .parts import KafkaParts
-lazy from .subscription import KafkaSubscription
+from .tables import Tables
 
 COMMIT_SECONDS = 0.1
 """Time for which acknowledgements are gathered. A crash repeats the messages of that time."""
@@ -48,11 +53,39 @@ _PAUSE_SECONDS = 5.0
 _NAMED_PARTITIONS = 3
 
 
+class ReaderParts(msgspec.Struct, frozen=True, kw_only=True):
+    """The parts of the transport that all its readers use."""
+
+    clients: Clients
+    cluster: Cluster
+    admin: Admin
+    tables: Tables
+    registry: Registry
+    positions: Positions
+    fetchers: Fetchers
+    losses: Losses
+    unmatched: Counter[str]
+
+
+class ReaderSubscription(Protocol):
+    """A subscription, as its reader sees it."""
+
+    wake_up: TimedEvent
+
+    def update(self) -> None: ...
+
+    def work_in(self, feeds: Collection[Feed]) -> list[Delivery]: ...
+
+    def take_back(self, feeds: Collection[Feed], by: LostBy, *, but: Container[Delivery] = ()) -> None: ...
+
+    def detach(self) -> None: ...
+
+
 class QueueReader:
-    def __init__(self, parts: KafkaParts, entry: QueueEntry) -> None:
+    def __init__(self, parts: ReaderParts, entry: QueueEntry) -> None:
         self.entry = entry
         self.feeds: dict[Partition, Feed] = {}
-        self.subscriptions: defaultdict[str, list[KafkaSubscription]] = defaultdict(list)
+        self.subscriptions: defaultdict[str, list[ReaderSubscription]] = defaultdict(list)
         self.changed = Condition()
         """Notified when a pull has a reason to look again."""
         self.is_settled = False
@@ -121,7 +154,7 @@ class QueueReader:
         if 0 < seconds < inf and not self.is_closed:
             self._timers[purpose] = self._loop.call_later(seconds, self.update)
 
-    def all_subscriptions(self) -> list[KafkaSubscription]:
+    def all_subscriptions(self) -> list[ReaderSubscription]:
         return [each for subscriptions in self.subscriptions.values() for each in subscriptions]
 
     # Delivering
@@ -223,7 +256,7 @@ class QueueReader:
             return
         where = f"partition {feed.number} of topic {feed.topic.name!r}"
         if earliest < missing:
-            self._parts.report_error(
+            self._parts.losses.report_error(
                 f"{where} has no offset {missing}, so {feed.queue!r} reads it again from {earliest}"
             )
             self._restarts[feed.topic.id, feed.number] = FeedProgress(earliest)
@@ -232,7 +265,7 @@ class QueueReader:
             return
         if self.entry.kind == "work":
             text = f"offsets {missing} to {earliest - 1} of {where} were deleted before {feed.queue!r} had read them"
-            self._parts.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
+            self._parts.losses.report_lost(feed.queue, earliest - missing, f"{text}; raise the retention")
             if feed.origin.ordered_queue is not None:
                 doubt = "; a single offset may be only the marker of a transaction" if earliest - missing == 1 else ""
                 feed.add_gap(missing, earliest, text + doubt)
@@ -319,7 +352,7 @@ class QueueReader:
 
     async def _add_feeds(self, owners: dict[QueueInput, Assignment]) -> None:
         entry = self.entry
-        stored = await self._parts.positions.resume(entry, owners, self._parts.report_error)
+        stored = await self._parts.positions.resume(entry, owners, self._parts.losses.report_error)
         for each in owners:
             stored[each] = self._restarts.pop((each.topic.id, each.number), stored[each])
         feeds = [

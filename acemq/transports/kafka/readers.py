@@ -11,13 +11,13 @@ from acemq.errors import CapabilityError, ClosedError
 from acemq.transports.base.subscription import PulledDeliveries
 
 from .admin import CALL_SECONDS, Partition
+from .declarations import Declarations
 from .entries import QueueEntry
 from .feed import Feed, RecordReceipt
 from .member import GroupMember
-from .reader import QueueReader
+from .reader import QueueReader, ReaderParts
 from .registry import QueuePlace
 from .subscription import KafkaSubscription
-lazy from .parts import KafkaParts
 
 LINGER_SECONDS = 1.0
 """Time for which a process stays in a group after its last pull, as the next one may follow."""
@@ -25,8 +25,9 @@ _BACKLOG_SECONDS = 3.0
 
 
 class Readers:
-    def __init__(self, parts: KafkaParts) -> None:
+    def __init__(self, parts: ReaderParts, declarations: Declarations) -> None:
         self._parts = parts
+        self._declarations = declarations
         self._open: dict[str, QueueReader] = {}
         self._pulls = Counter[QueueReader]()
         self._pulled = PulledDeliveries[RecordReceipt]()
@@ -61,7 +62,7 @@ class Readers:
         if exclusive and entry.partitions > 1 and not entry.is_split:
             advice = f"Declare {queue!r} with partitions=1, or use an ordered queue"
             raise CapabilityError("kafka", "exclusive consumers of several partitions", "exclusive=True", advice)
-        reader = await self._reader_of(self._parts.declarations.as_declared(entry))
+        reader = await self._reader_of(self._declarations.as_declared(entry))
         return KafkaSubscription(
             reader,
             queue,

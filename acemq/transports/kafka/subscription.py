@@ -67,7 +67,7 @@ class KafkaSubscription(PolledSubscription):
     def extend(self, lease: RecordReceipt, until: float) -> None:
         """A delivery has no time limit."""
 
-    # Calls of the reader
+    # Calls of the reader, through `ReaderSubscription`
 
     def update(self) -> None:
         self._last_contact = self._cluster.last_contact
