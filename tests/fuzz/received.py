@@ -45,9 +45,8 @@ class _Connection:
 class _Subscription:
     """Acknowledges its deliveries, except for every third tag."""
 
-    queue, name, prefetch, options, requeues_arrivals = "q", "c", 1000, cast("Any", None), False
+    queue, name, prefetch, requeues_arrivals = "q", "c", 1000, False
     is_exclusive = False
-    topology: Any = SimpleNamespace(counts_deliveries=lambda queue: None)
 
     def __init__(self) -> None:
         self.got: list[Delivery] = []
@@ -104,7 +103,7 @@ async def receive(chunks: Sequence[bytes]) -> Outcome:
     socket, subscription, connection = FakeSocket(protocol), _Subscription(), cast("Any", _Connection(protocol))
     publishing, consumer, pulled = (
         _PublishChannel(connection, SYSTEM),
-        ConsumerChannel(connection, cast("Any", subscription)),
+        ConsumerChannel(connection, cast("Any", subscription), counts_deliveries=None),
         GetChannel(connection, "q"),
     )
     for channel in (publishing, consumer, pulled):

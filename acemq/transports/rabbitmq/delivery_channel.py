@@ -3,13 +3,14 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from struct import error as StructError
+from typing import Protocol
 
 from aiormq.abc import DeliveredMessage
 
-from acemq.core.headers import ACQUIRED_COUNT, DELIVERY_COUNT, STREAM_OFFSET, Headers
+from acemq.core.headers import ACQUIRED_COUNT, DELIVERY_COUNT, STREAM_OFFSET, Headers, HeaderValue
 from acemq.core.transport import Delivery
 
 from . import frames, methods
@@ -17,7 +18,6 @@ from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
 from .frames import MalformedFrameError
 from .protocol import CloseReason
 from .unacked import DeliveryHandle, UnackedDeliveries
-lazy from .subscription import Subscription
 
 _MAX_SETTLEMENTS_IN_FLIGHT = 32
 """Settlements that RabbitMQ sends ahead from a channel to a quorum queue, `quorum_commands_soft_limit`."""
@@ -135,12 +135,35 @@ class DeliveryChannel(ABC):
         return None
 
 
+class ChannelSubscription(Protocol):
+    """A subscription, as its channel sees it."""
+
+    queue: str
+    name: str
+    prefetch: int
+
+    @property
+    def is_exclusive(self) -> bool: ...
+    @property
+    def requeues_arrivals(self) -> bool: ...
+    def consume_arguments(self) -> Mapping[str, HeaderValue]: ...
+    def seek(self, offset: int, /) -> None: ...
+    def free_prefetch(self, channel: ConsumerChannel, /) -> int: ...
+    def deliver(self, batch: Sequence[Delivery], /) -> None: ...
+    def return_unseen(self, delivery: Delivery, ended: Callable[[bool], None], /) -> None: ...
+    def on_room(self) -> None: ...
+    def on_requeue(self, channel: ConsumerChannel, /) -> None: ...
+    def on_cancelled(self, channel: ConsumerChannel, /) -> None: ...
+    def on_channel_closed(self, channel: ConsumerChannel, reason: CloseReason, /) -> None: ...
+
+
 class ConsumerChannel(DeliveryChannel):
     """Channel of a subscription. It consumes from the queue."""
 
-    def __init__(self, connection: AmqpConnection, subscription: Subscription) -> None:
-        queue = subscription.queue
-        super().__init__(connection, queue, counts_deliveries=subscription.topology.counts_deliveries(queue))
+    def __init__(
+        self, connection: AmqpConnection, subscription: ChannelSubscription, *, counts_deliveries: bool | None
+    ) -> None:
+        super().__init__(connection, subscription.queue, counts_deliveries=counts_deliveries)
         # Where the order matters, a crash must not bring back a message whose successor has started.
         self.delays_acks = not subscription.is_exclusive
         self.is_registered = False
@@ -178,7 +201,7 @@ class ConsumerChannel(DeliveryChannel):
                 await self.connection.call(self.channel.basic_qos(prefetch_count=prefetch))
                 self.prefetch = prefetch
             self.channel.consumers[self._consumer_tag] = _never_called
-            arguments = wanted.options.consume_arguments()
+            arguments = wanted.consume_arguments()
             await self.connection.call(methods.consume(self.channel, self.queue, self._consumer_tag, arguments))
         self.is_registered = True
 
@@ -440,9 +463,8 @@ class StreamChannel(ConsumerChannel):
     Section 15 of `fixtures/wire/CONTRACT.md` says where a subscription begins, and where it continues.
     """
 
-    def __init__(self, connection: AmqpConnection, subscription: Subscription) -> None:
-        super().__init__(connection, subscription)
-        self._counts_deliveries = False
+    def __init__(self, connection: AmqpConnection, subscription: ChannelSubscription) -> None:
+        super().__init__(connection, subscription, counts_deliveries=False)
         self._newest: Delivery | None = None
         self._has_ended = False
 

@@ -4,13 +4,14 @@ import asyncio
 import logging
 import random
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 
 from msgspec.structs import replace
 
 from acemq._util.aio import shielded, supervise
 from acemq.core.clock import Clock
+from acemq.core.headers import HeaderValue
 from acemq.core.transport import (
     Delivery,
     LostBy,
@@ -88,7 +89,7 @@ class Subscription:
         self.name = name
         self.options = options
         self.topology = topology
-        self._make_channel = ConsumerChannel if options.offset is None else StreamChannel
+        self._reads_stream = options.offset is not None
         self._sink = sink
         self._reconnector = reconnector
         self._clock = clock
@@ -161,7 +162,7 @@ class Subscription:
                     self._lock.recheck_consumers()
                 if before is not None:
                     await self._close(before)
-                    idle = self._make_channel(before.connection, self)
+                    idle = self._make_channel(before.connection)
                     await idle.ensure_open()
                     if idle.is_usable and self._target is not _Target.CLOSE:
                         self._channel = idle
@@ -330,7 +331,7 @@ class Subscription:
             await self.topology.require_available(self.queue)
         channel = self._channel
         if channel is None or not channel.is_usable:
-            channel = self._make_channel(connection, self)
+            channel = self._make_channel(connection)
         try:
             await self._begin_to_consume(channel)
             if not channel.is_usable:
@@ -369,6 +370,11 @@ class Subscription:
         elif self._reopening is None:
             # A reopening would close the channel anyway.
             self._cancel(channel)
+
+    def _make_channel(self, connection: AmqpConnection) -> ConsumerChannel:
+        if self._reads_stream:
+            return StreamChannel(connection, self)
+        return ConsumerChannel(connection, self, counts_deliveries=self.topology.counts_deliveries(self.queue))
 
     async def _begin_to_consume(self, channel: ConsumerChannel) -> None:
         at_once = 0 if self._mark is None else await self._mark.prepare(channel)
@@ -489,7 +495,7 @@ class Subscription:
         self._next_try_at = 0.0
         self._changed.notify_all()
 
-    # Called by the channel
+    # Called by the channel, through `ChannelSubscription`
 
     @property
     def is_exclusive(self) -> bool:
@@ -502,6 +508,9 @@ class Subscription:
         An exclusive subscription keeps them: they keep their place only if their channel is closed.
         """
         return self._target is not _Target.DELIVERIES and self._lock is None
+
+    def consume_arguments(self) -> Mapping[str, HeaderValue]:
+        return self.options.consume_arguments()
 
     def on_requeue(self, channel: ConsumerChannel) -> None:
         """Deliveries are requeued during a pause. Those behind them must not come first afterwards."""
