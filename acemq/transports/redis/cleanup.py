@@ -9,10 +9,10 @@ from acemq.errors import AcemqError
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT
-from .fetch import RedisFetcher
+from .fetch import FetchParts, RedisFetcher
 from .keys import RedisQueue, topology_key
-from .topology import OWNER_LEASE_SECONDS
-lazy from .parts import RedisParts
+from .reconnector import RedisReconnector
+from .topology import OWNER_LEASE_SECONDS, RedisTopology
 
 log = logging.getLogger("acemq.redis")
 
@@ -21,10 +21,8 @@ CLEANUP_SECONDS = 30.0
 """The pause between cleanups, and the length of the turn that all clients of a prefix share."""
 
 
-async def keep_declarations(parts: RedisParts) -> None:
+async def keep_declarations(server: RedisReconnector, topology: RedisTopology) -> None:
     """Renew the marker. Loading the topology notices lost declarations that no consumer or publisher misses."""
-    server = parts.server
-    topology = parts.topology
     while True:
         await asyncio.sleep(RENEW_SECONDS)
         if server.is_connected:
@@ -33,7 +31,7 @@ async def keep_declarations(parts: RedisParts) -> None:
                 await topology.refresh()
 
 
-async def keep_clean(parts: RedisParts) -> None:
+async def keep_clean(parts: FetchParts) -> None:
     while True:
         await asyncio.sleep(CLEANUP_SECONDS)
         try:
@@ -44,7 +42,7 @@ async def keep_clean(parts: RedisParts) -> None:
             log.info("the cleanup of %s has failed: %s; tried again", parts.server.name, error)
 
 
-async def _clean(parts: RedisParts) -> None:
+async def _clean(parts: FetchParts) -> None:
     """One client cleans up in each period."""
     server = parts.server
     topology = parts.topology
@@ -65,7 +63,7 @@ async def _clean(parts: RedisParts) -> None:
         await _visit(parts, queues[other])
 
 
-async def _visit(parts: RedisParts, queue: RedisQueue) -> bool:
+async def _visit(parts: FetchParts, queue: RedisQueue) -> bool:
     """Return whether the queue was empty."""
     with suppress(TransportError):  # its consumers and publishers report what is wrong with one queue
         if parts.server.is_connected:
@@ -76,7 +74,7 @@ async def _visit(parts: RedisParts, queue: RedisQueue) -> bool:
     return False
 
 
-async def _remove_expired(parts: RedisParts, queue: RedisQueue) -> None:
+async def _remove_expired(parts: FetchParts, queue: RedisQueue) -> None:
     """Remove expired messages from the head of a queue, which may have no consumer."""
     fetcher = RedisFetcher(parts, queue, parts.pulled, None)
     await fetcher.fetch(1, purpose="expired")

@@ -34,16 +34,17 @@ import msgspec
 from acemq._drivers.redis import Argument, RedisConnection, ReplyLost
 from acemq.core.transport import ROUTED, Delivery, TransportError
 from acemq.errors import AcemqError, ClosedError
-from acemq.transports.base.subscription import LeaseHolder
+from acemq.transports.base.subscription import LeaseHolder, PulledDeliveries
 from acemq.transports.base.topology import queue_for_expired
 
 from . import scripts
 from .attempts import Attempts
 from .entries import EntryLease, FetchedEntry, NewEntry, milliseconds, to_delivery
 from .keys import RedisQueue
-from .reconnector import CALL_SECONDS, RETRY_SECONDS
-from .settle import REMOVE, UNDO_FETCH
-lazy from .parts import RedisParts
+from .publish import ExpiringQueues, RedisPublisher
+from .reconnector import CALL_SECONDS, RETRY_SECONDS, RedisReconnector
+from .settle import REMOVE, UNDO_FETCH, RedisSettler
+from .topology import RedisTopology
 
 log = logging.getLogger("acemq.redis")
 
@@ -59,6 +60,17 @@ _SERVER_TICK_SECONDS = 0.1
 """Redis ends a wait up to this much late. A shorter wait than the longest is therefore ended by the client."""
 
 type Purpose = Literal["consume", "expired", "leave"]
+
+
+class FetchParts(msgspec.Struct, frozen=True, kw_only=True):
+    """The parts of the transport that subscriptions, pulls and the cleanup share."""
+
+    server: RedisReconnector
+    topology: RedisTopology
+    publisher: RedisPublisher
+    settler: RedisSettler
+    expiring: ExpiringQueues
+    pulled: PulledDeliveries[EntryLease]
 
 
 class FetchReply(msgspec.Struct):
@@ -77,7 +89,7 @@ class FetchReply(msgspec.Struct):
 class RedisFetcher:
     def __init__(
         self,
-        parts: RedisParts,
+        parts: FetchParts,
         queue: RedisQueue,
         holder: LeaseHolder,
         lease: timedelta | None,
@@ -203,7 +215,7 @@ class RedisFetcher:
         woken = connection.send(b"BLPOP", own_key, wake_ups, MAX_WAIT_SECONDS, blocks=MAX_WAIT_SECONDS)
         fetched = connection.send_script(scripts.FETCH, (len(queue.keys) + 1, *queue.keys, own_key, *arguments))
         if wait < MAX_WAIT_SECONDS - _SERVER_TICK_SECONDS:
-            timer = self._parts.loop.call_later(wait, self._end_wait, 1)
+            timer = asyncio.get_running_loop().call_later(wait, self._end_wait, 1)
         try:
             result = await fetched
         finally:
@@ -281,7 +293,7 @@ class RedisPull:
     It fetches in a task of its own, so that it can return the messages of a cancelled caller to their queue.
     """
 
-    def __init__(self, parts: RedisParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
+    def __init__(self, parts: FetchParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
         self._parts = parts
         self._server = parts.server
         self._queue = queue
@@ -294,14 +306,11 @@ class RedisPull:
 
     async def run(self) -> list[Delivery]:
         self._parts.pulled.prune(self._server.options.clock.monotonic())
-        self._parts.pulls.add(self)
         try:
             await self._server.result_of(self._server.track(self._fetch_and_close()))
         except asyncio.CancelledError:
             self.withdraw()
             raise
-        finally:
-            self._parts.pulls.discard(self)
         if self._is_withdrawn:
             raise ClosedError("the transport is closed")
         self._parts.pulled.held.update(self._fetched)

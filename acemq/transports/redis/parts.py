@@ -3,15 +3,18 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from datetime import timedelta
 
 from acemq._drivers.redis import RedisAddress
 from acemq._util.aio import supervise
+from acemq.core.transport import Delivery, Sink
 from acemq.errors import AcemqError
 from acemq.transports.base.subscription import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import EntryLease
-from .fetch import RedisPull
+from .fetch import FetchParts, RedisPull
+from .keys import RedisQueue
 from .options import RedisOptions
 from .publish import ExpiringQueues, RedisPublisher
 from .reconnector import CALL_SECONDS, RedisReconnector
@@ -36,6 +39,14 @@ class RedisParts:
         self.subscriptions: set[RedisSubscription] = set()
         self.pulls: set[RedisPull] = set()
         self.pulled = PulledDeliveries[EntryLease]()
+        self.fetch_parts = FetchParts(
+            server=self.server,
+            topology=self.topology,
+            publisher=self.publisher,
+            settler=self.settler,
+            expiring=self.expiring,
+            pulled=self.pulled,
+        )
         self.is_closing = False
         self._on_change = on_change
         self._background: list[asyncio.Task[None]] = []
@@ -53,6 +64,30 @@ class RedisParts:
         until = self.server.time() + CALL_SECONDS
         await self.server.wait_connected(until)
         return await self.server.result_of(self.server.track(self.server.retry(work, until)))
+
+    async def subscribe(
+        self, queue: RedisQueue, sink: Sink, *, prefetch: int, lease: timedelta | None, exclusive: bool
+    ) -> RedisSubscription:
+        subscription = RedisSubscription(
+            self.fetch_parts,
+            queue,
+            sink,
+            prefetch=prefetch,
+            lease=lease,
+            exclusive=exclusive,
+            on_closed=self.subscriptions.discard,
+        )
+        self.subscriptions.add(subscription)
+        await subscription.start(self.server.time() + CALL_SECONDS, lambda: self.is_closing)
+        return subscription
+
+    async def pull(self, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> list[Delivery]:
+        pull = RedisPull(self.fetch_parts, queue, most, wait, lease)
+        self.pulls.add(pull)
+        try:
+            return await pull.run()
+        finally:
+            self.pulls.discard(pull)
 
     async def close(self, grace: float, /) -> None:
         until = self.server.time() + grace
@@ -95,8 +130,8 @@ class RedisParts:
 
     def _start_background(self) -> None:
         self._background = [
-            supervise(lambda: keep_declarations(self), "acemq keeps its declarations in Redis"),
-            supervise(lambda: keep_clean(self), "acemq cleans up Redis"),
+            supervise(lambda: keep_declarations(self.server, self.topology), "acemq keeps its declarations in Redis"),
+            supervise(lambda: keep_clean(self.fetch_parts), "acemq cleans up Redis"),
             supervise(self.publisher.blocks.keep_probing, "acemq probes a blocked Redis"),
         ]
 

@@ -35,11 +35,9 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 
 from . import scripts
 from .entries import NewEntry, refused, to_entry
-from .fetch import RedisPull
 from .keys import RedisQueue
 from .options import RedisOptions
 from .parts import RedisParts
-from .reconnector import CALL_SECONDS
 from .subscription import RedisSubscription
 
 log = logging.getLogger("acemq.redis")
@@ -213,16 +211,14 @@ class RedisTransport(LifeCycle[RedisParts]):
             return found
 
         found = await parts.call(find)
-        subscription = RedisSubscription(parts, found, sink, prefetch=prefetch, lease=lease, exclusive=exclusive)
-        await subscription.start(parts.server.time() + CALL_SECONDS)
-        return subscription
+        return await parts.subscribe(found, sink, prefetch=prefetch, lease=lease, exclusive=exclusive)
 
     async def pull(
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
         wait, lease = check_pull(most, wait, lease)
-        return await RedisPull(parts, queue, most, wait, lease).run()
+        return await parts.pull(queue, most, wait, lease)
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from collections.abc import Callable
 from datetime import timedelta
 
 from acemq._drivers.redis import ReplyLost
@@ -12,12 +13,11 @@ from acemq.transports.base.subscription import LeasedSubscription
 
 from . import fetch, scripts
 from .entries import EntryLease
-from .fetch import MAX_WAIT_SECONDS, RedisFetcher
+from .fetch import MAX_WAIT_SECONDS, FetchParts, RedisFetcher
 from .keys import RedisQueue
 from .options import make_client
 from .reconnector import RETRY_SECONDS
 from .settle import REQUEUE
-lazy from .parts import RedisParts
 
 log = logging.getLogger("acemq.redis")
 
@@ -27,18 +27,20 @@ MAX_FAILURE_PAUSE_SECONDS = 2.5
 class RedisSubscription(LeasedSubscription[EntryLease]):
     def __init__(
         self,
-        parts: RedisParts,
+        parts: FetchParts,
         queue: RedisQueue,
         sink: Sink,
         *,
         prefetch: int,
         lease: timedelta | None,
         exclusive: bool,
+        on_closed: Callable[[RedisSubscription], None],
     ) -> None:
         super().__init__(queue.name, sink, prefetch, parts.server.options.clock, log, exclusive=exclusive)
         self._parts = parts
         self._server = parts.server
         self._fetcher = RedisFetcher(parts, queue, self, lease, exclusive=exclusive)
+        self._on_closed = on_closed
         self._failures = 0
         self._contact_due_at = 0.0
         self._task: asyncio.Task[object] | None = None
@@ -49,14 +51,13 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
 
     # Calls of the transport
 
-    async def start(self, until: float) -> None:
+    async def start(self, until: float, is_transport_closing: Callable[[], bool]) -> None:
         """Find out whether this is the active consumer, then fetch in the background."""
-        self._parts.subscriptions.add(self)
         try:
             if self._is_exclusive:
                 self._task = self._server.track(self._server.retry(lambda: self._fetcher.fetch(0), until))
                 await self._server.result_of(self._task)
-            if self._is_stopped or self._parts.is_closing:
+            if self._is_stopped or is_transport_closing():
                 raise ClosedError("the transport is closed")
         except BaseException:
             self.begin_closing()
@@ -111,7 +112,7 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
             await self._parts.settler.release([*self._lapsed, *unsettled], REQUEUE)
             await self._fetcher.close()
         finally:
-            self._parts.subscriptions.discard(self)
+            self._on_closed(self)
 
     # Fetching
 

@@ -20,7 +20,7 @@ async def clean_up(client, server):
     before = scripts(server) + calls(server, "ttl")
     await parts.expiring.flush()
     await asyncio.sleep(0.002)  # a queue that is listed in the millisecond of a turn stays listed
-    await cleanup._clean(parts)
+    await cleanup._clean(parts.fetch_parts)
     return scripts(server) + calls(server, "ttl") - before
 
 
