@@ -16,8 +16,6 @@ from acemq.core.transport import TimedOut, TransportError
 from acemq.transports.base.coalescer import Coalescer
 
 from .reconnector import ANSWER_TIMEOUT_SECONDS, Reconnector
-lazy from .parts import SqlParts
-lazy from .subscription import Subscription
 
 EXCLUSIVE_LEASE_SECONDS = 15.0
 """How long the standby consumers wait for an active consumer that has stopped renewing."""
@@ -100,26 +98,16 @@ class LeaseHolders:
         return [holders.get(queue) for queue in queues]
 
 
-async def keep_queues_apart(parts: SqlParts, since: float) -> list[str]:
-    """Extend the overdue leases of exclusive queues, as `KeepsQueuesApart` describes. Return those queues."""
-    overdue = [each for each in parts.subscriptions.copy() if each.needs_keeping(since, EXCLUSIVE_LEASE_SECONDS)]
-    until = since + EXCLUSIVE_LEASE_SECONDS
-
-    def keep(connection: sa.Connection) -> list[Subscription]:
-        return [each for each in overdue if each.exclusive and each.exclusive.extend(connection, each.queue_id, until)]
-
-    kept = await parts.database.run_apart(with_idle_limit(keep)) if overdue else []
-    for each in kept:
-        each.kept_until = until
-    return [each.queue for each in kept]
-
-
 class ExclusiveLease:
     """The lease of one subscription, or its attempts to get it."""
 
-    def __init__(self, parts: SqlParts) -> None:
-        self._parts = parts
-        self.consumer_id = parts.next_id()
+    def __init__(self, reconnector: Reconnector, holders: LeaseHolders, consumer_id: str) -> None:
+        self._reconnector = reconnector
+        self._database = reconnector.database
+        self._clock = reconnector.database.options.clock
+        self._holders = holders
+        self._loop = asyncio.get_running_loop()
+        self.consumer_id = consumer_id
         self.fence: int | None = None
         self._revoked: int | None = None
         self._renew_at = self._ends_at = 0.0
@@ -139,7 +127,7 @@ class ExclusiveLease:
 
     def seconds_to_renewal(self) -> float:
         """Return how long the holder may sleep. It is never zero, because a renewal stays due during an outage."""
-        return max(self._renew_at - self._parts.loop.time(), EXCLUSIVE_RENEW_SECONDS / 5)
+        return max(self._renew_at - self._loop.time(), EXCLUSIVE_RENEW_SECONDS / 5)
 
     def renew_soon(self) -> None:
         """Renew it before the next fetch: another consumer may have taken over during an outage."""
@@ -161,35 +149,32 @@ class ExclusiveLease:
 
     async def acquire(self, queue: int) -> None:
         """Acquire the lease if it is free, and renew it in time if it is held."""
-        loop = asyncio.get_running_loop()
-        if self.fence is not None and loop.time() < self._renew_at:
+        if self.fence is not None and self._loop.time() < self._renew_at:
             return
-        reconnector = self._parts.reconnector
-        await reconnector.wait_connected(loop.time() + 10)
+        await self._reconnector.wait_connected(self._loop.time() + 10)
         if not self._is_released:
-            self._asking = reconnector.track(self._ask(queue))
+            self._asking = self._reconnector.track(self._ask(queue))
             await shielded(self._asking)
 
     async def _ask(self, queue: int) -> None:
-        parts = self._parts
         is_standby = self.fence is None
-        began = parts.loop.time()
-        ends_at = parts.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
+        began = self._loop.time()
+        ends_at = self._clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
 
         def acquire(connection: sa.Connection) -> int | None:
-            now = parts.database.now()
-            statements = parts.statements
+            now = self._database.now()
+            statements = self._database.statements
             lease = EXCLUSIVE_LEASE_SECONDS
             return acquire_lease(connection, now, statements, queue, self.consumer_id, lease, self._revoked, is_standby)
 
         # A standby that locked the row would delay the fetches of the active consumer.
-        if is_standby and await parts.lease_holders.holder_of(queue) not in (None, self.consumer_id):
+        if is_standby and await self._holders.holder_of(queue) not in (None, self.consumer_id):
             self._may_be_held = False
             return
         self._may_be_held = True
         for _ in range(3):
             try:
-                self.fence = await parts.reconnector.run_now(with_idle_limit(acquire))
+                self.fence = await self._reconnector.run_now(with_idle_limit(acquire))
                 self._may_be_held = self.is_held
                 break
             except TransportError as error:
@@ -202,10 +187,9 @@ class ExclusiveLease:
 
     def extend(self, connection: sa.Connection, queue: int | None, until: float) -> bool:
         """Let a lease that is still held last at least until then. It waits for no lock, and suits any thread."""
-        parts = self._parts
-        statements = self._parts.statements
-        lease = int((until - parts.options.clock.monotonic()) * 1_000_000)
-        parameters = {"queue": queue, "holder": self.consumer_id, "lease": lease, "now": parts.database.now()}
+        statements = self._database.statements
+        lease = int((until - self._clock.monotonic()) * 1_000_000)
+        parameters = {"queue": queue, "holder": self.consumer_id, "lease": lease, "now": self._database.now()}
         row = connection.execute(statements["exclusive_unless_locked"], parameters).first()
         if row is None or (decode_text(row[0]), int(row[1])) != (self.consumer_id, self.fence):
             return False
@@ -219,14 +203,13 @@ class ExclusiveLease:
         if self._asking is not None and not self._asking.done():
             await asyncio.wait({self._asking})  # otherwise it could take effect after the release
         may_be_held = self._may_be_held
-        parts = self._parts
         self.fence = None
         self._may_be_held = False
         if not may_be_held:
             return
         parameters = {"queue": queue, "holder": self.consumer_id}
-        release = parts.statements["release_exclusive"]
+        release = self._database.statements["release_exclusive"]
         with suppress(TransportError):
-            await parts.reconnector.run(
+            await self._reconnector.run(
                 with_idle_limit(lambda connection: connection.execute(release, parameters)), within=1
             )

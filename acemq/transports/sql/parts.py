@@ -8,6 +8,7 @@ from itertools import count
 from acemq.core.envelope import new_id
 from acemq.core.transport import (
     Capabilities,
+    Sink,
     TransportError,
 )
 from acemq.transports.base.subscription import PulledDeliveries
@@ -15,7 +16,7 @@ from acemq.transports.base.subscription import PulledDeliveries
 from .cleanup import SqlCleaner
 from .database import Database, FileDatabase
 from .declarations import SqlTopology
-from .exclusive import LeaseHolders
+from .exclusive import ExclusiveLease, LeaseHolders
 from .fetch import SqlFetcher
 from .publish import SqlPublisher
 from .reconnector import Reconnector
@@ -65,6 +66,30 @@ class SqlParts:
     def next_id(self) -> str:
         """Return an id for a fetch or for the holder of a lease. No other transport has the same."""
         return f"{self._instance_id}/{next(self._ids)}"
+
+    # Subscriptions
+
+    def add_subscription(self, queue: str, sink: Sink, *, prefetch: int, lease: float, exclusive: bool) -> Subscription:
+        """Return a new subscription, which the caller starts."""
+        subscription = Subscription(
+            queue,
+            sink,
+            prefetch=prefetch,
+            lease=lease,
+            exclusive_lease=self.new_exclusive_lease() if exclusive else None,
+            reconnector=self.reconnector,
+            topology=self.topology,
+            wake_ups=self.wake_ups,
+            fetcher=self.fetcher,
+            settler=self.settler,
+            next_id=self.next_id,
+            on_closed=self.subscriptions.discard,
+        )
+        self.subscriptions.add(subscription)
+        return subscription
+
+    def new_exclusive_lease(self) -> ExclusiveLease:
+        return ExclusiveLease(self.reconnector, self.lease_holders, self.next_id())
 
     # Opening and closing
 

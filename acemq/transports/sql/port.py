@@ -45,14 +45,13 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 
 from . import topology as tables
 from .database import Database, database_of
-from .exclusive import keep_queues_apart
 from .message_tables import MessageTables
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .parts import SqlParts
 from .publish import PreparedMessage, prepare
 from .reconnector import ANSWER_TIMEOUT_SECONDS
 from .settle import DeliveryHandle, SettleCommand, settle_command
-from .subscription import Subscription, to_deliveries
+from .subscription import Subscription, keep_queues_apart, to_deliveries
 from .transaction import publish_in_transaction
 
 log = logging.getLogger("acemq.sql")
@@ -275,8 +274,7 @@ class SqlTransport(LifeCycle[SqlParts]):
             lease = check_lease("lease", lease)
         await parts.topology.find_queue(queue)
         length = self._lease(parts, queue, lease)
-        subscription = Subscription(parts, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
-        parts.subscriptions.add(subscription)
+        subscription = parts.add_subscription(queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
         starting = parts.reconnector.track(subscription.start())
         try:
             await shielded(starting)
@@ -462,7 +460,8 @@ class SqlTransport(LifeCycle[SqlParts]):
         return await renew_held(batch, DeliveryHandle, until, write)
 
     async def keep_queues_apart(self, since: float) -> Sequence[str]:
-        return await keep_queues_apart(self._parts, since) if self._parts else ()
+        parts = self._parts
+        return await keep_queues_apart(parts.database, parts.subscriptions.copy(), since) if parts else ()
 
 
 async def _close_when_started(subscription: Subscription, starting: asyncio.Task[None]) -> None:

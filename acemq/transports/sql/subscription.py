@@ -2,9 +2,12 @@
 
 import asyncio
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import UTC, datetime, timedelta
 
+import sqlalchemy as sa
+
+from acemq._drivers.sql.idle_limit import with_idle_limit
 from acemq._drivers.sql.statements import Row, decode_text
 from acemq._util.aio import shielded
 from acemq._util.inspection import implements
@@ -14,11 +17,15 @@ from acemq.core.optional_parts import FetchesInBatches
 from acemq.core.transport import Delivery, LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription, LeaseHolder
 
+from . import exclusive
+from .database import Database
+from .declarations import SqlTopology
 from .exclusive import ExclusiveLease
-from .fetch import FetchResult
+from .fetch import FetchResult, SqlFetcher
 from .publish import StoredProperties, decode_properties
-from .settle import DeliveryHandle, SettleCommand
-lazy from .parts import SqlParts
+from .reconnector import Reconnector
+from .settle import DeliveryHandle, SettleCommand, SqlSettler
+from .wake_ups import WakeUps
 
 log = logging.getLogger("acemq.sql")
 
@@ -37,14 +44,34 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     """A subscription to a queue in the database."""
 
     def __init__(
-        self, parts: SqlParts, queue: str, sink: Sink, *, prefetch: int, lease: float, exclusive: bool
+        self,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        lease: float,
+        exclusive_lease: ExclusiveLease | None,
+        reconnector: Reconnector,
+        topology: SqlTopology,
+        wake_ups: WakeUps,
+        fetcher: SqlFetcher,
+        settler: SqlSettler,
+        next_id: Callable[[], str],
+        on_closed: Callable[[Subscription], None],
     ) -> None:
-        super().__init__(queue, sink, prefetch, parts.options.clock, log, exclusive=exclusive)
-        self._parts = parts
+        clock = reconnector.database.options.clock
+        super().__init__(queue, sink, prefetch, clock, log, exclusive=exclusive_lease is not None)
+        self._reconnector = reconnector
+        self._topology = topology
+        self._wake_ups = wake_ups
+        self._fetcher = fetcher
+        self._settler = settler
+        self._next_id = next_id
+        self._on_closed = on_closed
         self.lease = lease
         self._least_fetch = sink.least_fetch if implements(sink, FetchesInBatches) else 1
         self.queue_id: int | None = None
-        self.exclusive = ExclusiveLease(parts) if exclusive else None
+        self.exclusive = exclusive_lease
         self._consumer_id = "" if self.exclusive is None else self.exclusive.consumer_id
         # The subscription is not active until `start` has found the queue.
         self._phase = SubscriptionPhase.RECOVERING
@@ -76,7 +103,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._closing is None and not self._is_closed:
             self.stop_fetching()
             # Closing has its own task, so that the queue is given up even if the caller stops waiting.
-            self._closing = self._parts.reconnector.track(self._close())
+            self._closing = self._reconnector.track(self._close())
         if self._closing is not None and not self._closing.done():
             await shielded(self._closing)
 
@@ -84,7 +111,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         await self.stop()
         held = self.leases
         self.discard()
-        await self._parts.settler.give_back(held)
+        await self._settler.give_back(held)
         await self.leave_queue()
 
     # Calls of the transport
@@ -109,7 +136,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         """Whether the room of one more delivery is a reason to wake the fetch loop."""
         if self._needs_room:
             return self._prefetch - len(self.held) + 1 >= self._least_room
-        return not self._parts.wake_ups.is_notified  # A fetch would find nothing, unless a notification wakes the loop.
+        return not self._wake_ups.is_notified  # A fetch would find nothing, unless a notification wakes the loop.
 
     def _lose(self, leases: Iterable[DeliveryHandle], by: LostBy) -> None:
         super()._lose(leases, by)
@@ -125,14 +152,14 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._task is not None:
             self._task.cancel()
         if self.queue_id is not None:
-            self._parts.wake_ups.remove_waiter(self.queue_id, self.wake_up)
+            self._wake_ups.remove_waiter(self.queue_id, self.wake_up)
         self.held.clear()
-        self._parts.subscriptions.discard(self)
+        self._on_closed(self)
 
     async def start(self) -> None:
         """Begin to fetch. Raises `QueueMissing` if there is no such queue."""
-        self.queue_id = self._parts.topology.queue_id_of(self.queue)
-        self._parts.wake_ups.add_waiter(self.queue_id, self.wake_up)
+        self.queue_id = self._topology.queue_id_of(self.queue)
+        self._wake_ups.add_waiter(self.queue_id, self.wake_up)
         self._generation = 1
         if self.exclusive is not None:
             await self.exclusive.acquire(self.queue_id)
@@ -145,7 +172,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self._is_closed:
             return
         try:
-            queue_id = self._parts.topology.queue_id_of(self.queue)
+            queue_id = self._topology.queue_id_of(self.queue)
         except QueueMissing as error:
             self._lose(self.held, LostBy.QUEUE)
             self._has_gap = self._has_gap or self.queue_id is not None
@@ -168,10 +195,10 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     def _follow_queue(self, queue_id: int | None) -> None:
         if self.queue_id is not None:
-            self._parts.wake_ups.remove_waiter(self.queue_id, self.wake_up)
+            self._wake_ups.remove_waiter(self.queue_id, self.wake_up)
         self.queue_id = queue_id
         if queue_id is not None:
-            self._parts.wake_ups.add_waiter(queue_id, self.wake_up)
+            self._wake_ups.add_waiter(queue_id, self.wake_up)
 
     def connection_lost(self) -> None:
         """The connection is lost. The deliveries keep their leases, as the database does not tie those to
@@ -197,7 +224,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             try:
                 await self._fetch_once()
             except NotConnected:
-                await self._parts.reconnector.wait_connected(float("inf"))
+                await self._reconnector.wait_connected(float("inf"))
             except TransportError as error:
                 log.warning("fetching from %r has failed: %s; tried again", self.queue, error)
                 await asyncio.sleep(1)
@@ -215,7 +242,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         is_active = self._phase is SubscriptionPhase.ACTIVE
         if is_active and self._lapsed:
             lapsed = [SettleCommand(each.seq, each.fetch_id, each.queue_id, 0) for each in self._lapsed]
-            await self._parts.settler.settle(lapsed)
+            await self._settler.settle(lapsed)
             del self._lapsed[: len(lapsed)]
             return
         free = self._prefetch - len(self.held)
@@ -236,7 +263,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 return
         await self.wake_up.wait(self._poll_seconds())
         if not self.wake_up.is_set:
-            self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._parts.wake_ups.poll_seconds)
+            self._idle_poll_seconds = min(self._idle_poll_seconds * 2, self._wake_ups.poll_seconds)
 
     @property
     def _least_room(self) -> int:
@@ -254,9 +281,9 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         began = self._clock.monotonic()
         if self._unanswered_fetch_id is None:
             self._is_fetch_outdated = False
-        fetch_id = self._unanswered_fetch_id or self._parts.next_id()
+        fetch_id = self._unanswered_fetch_id or self._next_id()
         try:
-            taken = await self._parts.fetcher.fetch(
+            taken = await self._fetcher.fetch(
                 self.queue,
                 queue_id,
                 room,
@@ -274,7 +301,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
                 fetched = to_deliveries(taken.rows, self.queue, queue_id, fetch_id, self, began + self.lease)
                 if not (self._is_stopped or self._is_paused or self._is_fetch_outdated) and queue_id == self.queue_id:
                     self._deliver(fetched)
-                elif not await self._parts.fetcher.undo_fetch(queue_id, fetch_id, [each.seq for each in fetched]):
+                elif not await self._fetcher.undo_fetch(queue_id, fetch_id, [each.seq for each in fetched]):
                     self._lapsed += fetched
                     self.wake_up.set()
             if taken.lost_exclusivity:
@@ -291,8 +318,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     def _poll_seconds(self) -> float:
         """Seconds until the next fetch without a wake-up."""
-        if self._parts.wake_ups.is_notified:
-            wait = self._parts.wake_ups.poll_seconds
+        if self._wake_ups.is_notified:
+            wait = self._wake_ups.poll_seconds
         else:
             wait = self._idle_poll_seconds
         if self._next_due_at is not None:
@@ -312,7 +339,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         if self.exclusive.is_held:
             return self.exclusive.seconds_to_renewal()
         # All standby consumers wake at the same moment, so that one statement asks for their leases.
-        return STANDBY_POLL_SECONDS - self._parts.loop.time() % STANDBY_POLL_SECONDS
+        return STANDBY_POLL_SECONDS - asyncio.get_running_loop().time() % STANDBY_POLL_SECONDS
 
     # Exclusive queues
 
@@ -344,6 +371,21 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._note_active_until(self.exclusive.until)
         self._lose(self.held, LostBy.LEASE)
         self._enter_phase(SubscriptionPhase.WAITING)
+
+
+async def keep_queues_apart(database: Database, subscriptions: Iterable[Subscription], since: float) -> list[str]:
+    """Extend the overdue leases of exclusive queues, as `KeepsQueuesApart` describes. Return those queues."""
+    lease = exclusive.EXCLUSIVE_LEASE_SECONDS
+    overdue = [each for each in subscriptions if each.needs_keeping(since, lease)]
+    until = since + lease
+
+    def keep(connection: sa.Connection) -> list[Subscription]:
+        return [each for each in overdue if each.exclusive and each.exclusive.extend(connection, each.queue_id, until)]
+
+    kept = await database.run_apart(with_idle_limit(keep)) if overdue else []
+    for each in kept:
+        each.kept_until = until
+    return [each.queue for each in kept]
 
 
 # Deliveries of fetched rows
