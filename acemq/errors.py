@@ -77,7 +77,7 @@ from signal import Signals
 from typing import Any
 lazy from decimal import Decimal
 
-lazy from acemq.core.topology import Plan
+lazy from acemq.core.topology.plan import Plan
 
 __all__ = [
     "AcemqError",

@@ -22,7 +22,7 @@ from acemq.core.topology.objects import (
     QueueOptions,
     QueueType,
 )
-from acemq.core.topology.plan import NOT_COMPARED, Finding, Plan, check_drift, problem_text
+from acemq.core.topology.plan import NOT_COMPARED, Finding, Plan, problem_text
 from acemq.core.topology.retry_queues import classic_retry_queue
 from acemq.core.topology.routing import matches
 from acemq.core.topology.topology import (
@@ -35,6 +35,7 @@ from acemq.core.topology.topology import (
     SCHEDULER_TOPOLOGY,
     Topology,
     TopologyMode,
+    check_drift,
     check_names,
     dead_letter_topology,
     merge_latest,

@@ -1,11 +1,11 @@
-"""Differences between a topology and the broker: the result of `declare` and `plan`."""
+"""Differences between a topology and the broker: the result of `declare` and `plan`.
 
-from collections.abc import Sequence
+`DriftError` carries a plan, so this module imports nothing of acemq.
+"""
+
 from typing import Literal
 
 import msgspec
-
-from acemq.errors import DriftError, TopologyError
 
 NOT_COMPARED = "not compared"
 """Begins the note on an object that exists, and whose arguments the broker has not confirmed."""
@@ -54,16 +54,6 @@ class Plan(msgspec.Struct, frozen=True):
     def __str__(self) -> str:
         lines = [*map(str, self.findings), *(f"advice   {sentence}" for sentence in self.advice)]
         return "\n".join(lines) or "nothing is described"
-
-
-def check_drift(findings: Sequence[Finding], *, nor_missing: bool = False) -> None:
-    """Raise `DriftError` for what differs; with `nor_missing` also for what is missing, by itself a `TopologyError`."""
-    drifts = [problem_text(finding) for finding in findings if finding.verdict == "drift"]
-    gaps = [problem_text(finding) for finding in findings if nor_missing and finding.verdict == "missing"]
-    if drifts:
-        raise DriftError(Plan(tuple(findings)), *drifts, *gaps)
-    if gaps:
-        raise TopologyError(*gaps)
 
 
 def problem_text(finding: Finding) -> str:

@@ -39,8 +39,9 @@ from acemq.core.topology.objects import (
     make_queue,
     make_stream,
 )
+from acemq.core.topology.plan import Finding, Plan, problem_text
 from acemq.core.topology.retry_queues import AT_LEAST_ONCE, retry_queue
-from acemq.errors import ConfigurationError, TopologyError
+from acemq.errors import ConfigurationError, DriftError, TopologyError
 
 
 class TopologyMode(StrEnum):
@@ -427,3 +428,13 @@ def retry_topology(queue: str, delays: Iterable[timedelta]) -> Topology:
     if not waiting:
         return Topology()
     return Topology((Exchange(RETRY_EXCHANGE),), waiting, (Binding(RETRY_EXCHANGE, queue, queue),))
+
+
+def check_drift(findings: Sequence[Finding], *, nor_missing: bool = False) -> None:
+    """Raise `DriftError` for what differs; with `nor_missing` also for what is missing, by itself a `TopologyError`."""
+    drifts = [problem_text(finding) for finding in findings if finding.verdict == "drift"]
+    gaps = [problem_text(finding) for finding in findings if nor_missing and finding.verdict == "missing"]
+    if drifts:
+        raise DriftError(Plan(tuple(findings)), *drifts, *gaps)
+    if gaps:
+        raise TopologyError(*gaps)
