@@ -11,7 +11,8 @@ from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores.cancelled import Follower, purge_cancelled
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.results import purge_results
-from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
+from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.memory.subqueues import ActiveQueue
 from acemq.jobs.stores.rules import (
     WORKER_KEPT,
     AuditDetails,
@@ -110,7 +111,7 @@ class Controls:
         self._write_audit(actor, "reset_group", queue, now, detail=group)
         return was_held
 
-    def _forget_holds(self, queue: JobQueueRow) -> None:
+    def _forget_holds(self, queue: ActiveQueue) -> None:
         for subqueue in queue.subqueues.values():
             subqueue.forget_holds()
         self._data.changes.notify((queue.name,))
@@ -130,7 +131,7 @@ class Controls:
     async def create_queue(self, name: str) -> None:
         self._data.active.queue(name)
 
-    def _queue(self, name: str) -> JobQueueRow:
+    def _queue(self, name: str) -> ActiveQueue:
         queue = self._data.active.queues.get(name)
         if queue is None:
             raise UnknownQueueError(name)

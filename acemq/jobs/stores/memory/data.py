@@ -15,7 +15,8 @@ from acemq.errors import StoreFullError, StoreUnavailableError
 from acemq.jobs.stores.changes import Changes
 from acemq.jobs.stores.deaths import Death, Deaths
 from acemq.jobs.stores.memory.rates import StartTimes
-from acemq.jobs.stores.memory.rows import ActiveJobs, JobRow
+from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.memory.subqueues import ActiveJobs
 from acemq.jobs.stores.order import dependency_failure
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
 from acemq.jobs.stores.sagas import HALF_DONE_FAULT, may_be_half_done

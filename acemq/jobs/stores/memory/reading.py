@@ -9,7 +9,8 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from acemq.jobs.stores.memory.data import JobData
-from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
+from acemq.jobs.stores.memory.rows import JobRow
+from acemq.jobs.stores.memory.subqueues import ActiveQueue
 from acemq.jobs.stores.rules import check_page, has_error
 from acemq.jobs.stores.summaries import group_faults, sum_series
 from acemq.jobs.stores.transitions import Surroundings, runnable_from, with_view
@@ -83,7 +84,7 @@ class MemoryReading:
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         check_page(most)
         now = self._data.now()
-        row = self._data.active.queues.get(queue) or JobQueueRow(queue)
+        row = self._data.active.queues.get(queue) or ActiveQueue(queue)
         return [
             GroupView(
                 name=name,
@@ -169,7 +170,7 @@ class MemoryReading:
             live_workers=self._live_workers(now),
         )
 
-    def _queue_view(self, queue: JobQueueRow, now: datetime) -> QueueView:
+    def _queue_view(self, queue: ActiveQueue, now: datetime) -> QueueView:
         free: list[datetime] = []
         held: list[datetime] = []
         for subqueue in queue.subqueues.values():

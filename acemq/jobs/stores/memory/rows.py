@@ -1,17 +1,15 @@
-"""The jobs of a store in memory, and the indexes that a fetch reads."""
+"""The rows of a job store in memory: one for each job, and one for each queue."""
 
-from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections import Counter
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
 import msgspec
 
-from acemq.jobs.stores.memory.subqueues import GroupedSubqueue, Subqueue, Turn
 from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.stores.transitions import RunFacts
 from acemq.jobs.values import (
-    GROUP_HEADER,
     AttemptRecord,
     DeadReason,
     Dedupe,
@@ -196,13 +194,9 @@ class JobQueueRow:
         self.counts: Counter[JobState | JobView] = Counter()
         self.wake_times: dict[str, datetime] = {}
         """The due time of each job that was suspended and has not been fetched since."""
-        self.subqueues: dict[tuple[str, str, int, bool], Subqueue] = {}
-        """The sub-queues by task, node, priority, and whether the jobs have a group."""
         self.unfinished_of: Counter[str] = Counter()
         self.in_flight_of: Counter[str] = Counter()
         """This counter and `unfinished_of` count the jobs of each group."""
-        self.cursors: dict[tuple[int, str, frozenset[str]], dict[str, Turn]] = {}
-        """The last turn, by priority, by the node and tasks of the workers, and by the task if it has a limit."""
 
     def count(self, row: JobRow, change: int) -> None:
         self.counts[row.state] += change
@@ -225,89 +219,3 @@ class JobQueueRow:
     @property
     def has_room(self) -> bool:
         return self.cap is None or self.in_flight < self.cap
-
-
-class ActiveJobs:
-    """Jobs that have not ended. `put` and `take` keep every index right, whatever the state."""
-
-    def __init__(self, now: Callable[[], datetime]) -> None:
-        self._now = now
-        self.rows: dict[str, JobRow] = {}
-        self.queues: dict[str, JobQueueRow] = {}
-        self.in_flight: dict[str, JobRow] = {}
-        """Fetched and running jobs."""
-        self.of_task: defaultdict[str, int] = defaultdict(int)
-        """Number of fetched and running jobs of each task."""
-        self.of_schedule: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
-        """Ids of jobs, by schedule and scope."""
-        self._last_ticket = 0
-
-    def queue(self, name: str) -> JobQueueRow:
-        queue = self.queues.get(name)
-        if queue is None:
-            queue = self.queues[name] = JobQueueRow(name)
-        return queue
-
-    def put(self, row: JobRow, state: JobState) -> None:
-        """Add a job, or one that `take` has returned."""
-        queue = self.queue(row.queue)
-        row.state = state
-        row.group = row.headers.get(GROUP_HEADER, "")
-        self.rows[row.id] = row
-        if row.schedule is not None:
-            self.of_schedule[row.schedule, row.scope].add(row.id)
-        queue.count(row, 1)
-        if row.blocked is not None:
-            return
-        if state is not JobState.PENDING:
-            self.in_flight[row.id] = row
-            self.of_task[row.task] += 1
-            return
-        key = row.task, row.node, row.priority, bool(row.group)
-        subqueue = queue.subqueues.get(key)
-        if subqueue is None:
-            subqueue = queue.subqueues[key] = (GroupedSubqueue if row.group else Subqueue)(*key[:3])
-        self._last_ticket += 1
-        row.ticket = self._last_ticket
-        subqueue.add(row, self._now)
-
-    def take(self, row: JobRow) -> None:
-        """Remove a job from the index of its state. `put` or `remove` has to follow."""
-        queue = self.queues[row.queue]
-        queue.count(row, -1)
-        if row.blocked is not None:
-            return
-        if row.state is not JobState.PENDING:
-            del self.in_flight[row.id]
-            self.of_task[row.task] -= 1
-            if not self.of_task[row.task]:
-                del self.of_task[row.task]
-            return
-        row.ticket = 0
-        key = row.task, row.node, row.priority, bool(row.group)
-        subqueue = queue.subqueues[key]
-        subqueue.remove(row)
-        if not subqueue.size:
-            del queue.subqueues[key]
-
-    def move(self, row: JobRow, state: JobState) -> None:
-        self.take(row)
-        self.put(row, state)
-
-    def remove(self, row: JobRow) -> None:
-        self.take(row)
-        del self.rows[row.id]
-        if row.schedule is not None:
-            self.of_schedule[row.schedule, row.scope].remove(row.id)
-            if not self.of_schedule[row.schedule, row.scope]:
-                del self.of_schedule[row.schedule, row.scope]
-
-    def running(self, run: FencedId) -> JobRow | None:
-        return self.fenced(run, JobState.RUNNING)
-
-    def fenced(self, run: FencedId, *states: JobState) -> JobRow | None:
-        """Return the job if the run still has it, and it is in one of the states."""
-        row = self.in_flight.get(run.id)
-        if row is not None and row.fence == run.fence and row.state in states:
-            return row
-        return None

@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from acemq.jobs.stores.memory.data import JobData, KnownWorker
 from acemq.jobs.stores.memory.rates import FetchAllowance
-from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow, new_row
-from acemq.jobs.stores.memory.subqueues import Subqueue, groups_in_turn
+from acemq.jobs.stores.memory.rows import JobRow, new_row
+from acemq.jobs.stores.memory.subqueues import ActiveQueue, Subqueue, groups_in_turn
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
 from acemq.jobs.stores.rules import check_new_jobs, needs_room, storable
 from acemq.jobs.stores.transitions import (
@@ -122,7 +122,7 @@ class WorkerOperations:
         queues = [data.active.queue(name) for name in request.queues]
         first = request.rotation % len(queues) if queues else 0
         queues = [queue for queue in (*queues[first:], *queues[:first]) if queue.paused_at is None]
-        by_priority: defaultdict[int, dict[JobQueueRow, list[Subqueue]]] = defaultdict(dict)
+        by_priority: defaultdict[int, dict[ActiveQueue, list[Subqueue]]] = defaultdict(dict)
         for queue in queues:
             for subqueue in queue.subqueues.values():
                 if subqueue.first().due_at <= now and self._is_for(request, subqueue):
@@ -132,7 +132,7 @@ class WorkerOperations:
         limited = {*request.rates, *(task for task, breaker in data.breakers.items() if breaker.is_open)}
         for _, ready in sorted(by_priority.items(), reverse=True):
             # One job from each queue in turn, so that the backlog of one delays no other.
-            turns = deque[tuple[JobQueueRow, Iterator[JobRow]]]()
+            turns = deque[tuple[ActiveQueue, Iterator[JobRow]]]()
             for queue, each in ready.items():
                 has_room = partial(self._has_room, queue, rates, now)
                 turns.append((queue, groups_in_turn(queue, each, request, limited, has_room, rates, now)))
@@ -147,13 +147,13 @@ class WorkerOperations:
     def _is_for(self, request: JobFetchRequest, subqueue: Subqueue) -> bool:
         return subqueue.task in request.tasks and subqueue.node in ("", request.node)
 
-    def _may_take(self, queue: JobQueueRow, task: str, now: datetime) -> bool:
+    def _may_take(self, queue: ActiveQueue, task: str, now: datetime) -> bool:
         breaker = self._data.breakers.get(task)
         if breaker is None or not breaker.is_open:
             return queue.has_room
         return queue.has_room and breaker.is_half_open(now) and self._data.active.of_task.get(task, 0) < breaker.probes
 
-    def _has_room(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime, task: str) -> bool:
+    def _has_room(self, queue: ActiveQueue, rates: FetchAllowance, now: datetime, task: str) -> bool:
         return self._may_take(queue, task, now) and rates.has_room(queue, task)
 
     def _fetch(self, row: JobRow, request: JobFetchRequest, now: datetime) -> FetchedJob:
@@ -170,7 +170,7 @@ class WorkerOperations:
         return _fetched_job(row)
 
     def _next_due(
-        self, request: JobFetchRequest, queues: Sequence[JobQueueRow], rates: FetchAllowance, now: datetime
+        self, request: JobFetchRequest, queues: Sequence[ActiveQueue], rates: FetchAllowance, now: datetime
     ) -> datetime | None:
         times = (
             rates.next_start(queue, subqueue.task, due)
