@@ -85,7 +85,7 @@ def work_source(
                 f"failures_to={failures_to!r} is a queue of failed messages, where a replay would run both the message "
                 "and its notice; name another queue"
             )
-    named = outbox if outbox is None or isinstance(outbox, AppOutbox) else AppOutbox(program, outbox)
+    named = outbox if outbox is None or isinstance(outbox, AppOutbox) else program.add_outbox(outbox)
     if (alias := _django_alias(program, inbox, session)) is not None:
         return DjangoWorkSource(alias, inbox, partial(_outbox_in_django, program, alias, named), failures_to)
     is_of_app = named is not None and is_deferred(named.store) and is_deferred(inbox)

@@ -14,7 +14,7 @@ from acemq.core.transport_registry import is_url_of
 from acemq.errors import AcemqError
 lazy from acemq.app.app import App, program_of
 lazy from acemq.app.asyncapi import describe
-lazy from acemq.app.program import URL_VARIABLE
+lazy from acemq.app.declarations import URL_VARIABLE
 
 EPILOG = "Example: acemq asyncapi shop.app:app > asyncapi.json.  Exit codes: 0, 1, 2."
 

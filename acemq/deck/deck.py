@@ -14,8 +14,9 @@ from starlette.types import Receive, Scope, Send
 
 from acemq._util.inspection import implements
 from acemq.app.app import App, program_of
+from acemq.app.declarations import URL_VARIABLE
 from acemq.app.no_broker import NO_BROKER_URL
-from acemq.app.program import URL_VARIABLE, Program
+from acemq.app.program import Program
 from acemq.core.topology import Topology
 from acemq.deck.access import Authorize, check_role, operator_of, read_form, read_query
 from acemq.deck.addresses import path_of
