@@ -7,11 +7,11 @@ from acemq._util.aio.daemons import is_in_last_finalizer
 from acemq._util.checks import check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
-from acemq.jobs.jobs import Jobs, runtime_of
+from acemq.jobs.jobs import Jobs, enqueuer_of, runtime_of
 from acemq.jobs.limits import check_batch
 from acemq.jobs.tasks.calls import Call
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.enqueueing import JobHandle
-from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.task import ConfiguredTask
 from acemq.jobs.tasks.watching import JobUpdate
 from acemq.jobs.values import CancelResult, JobRecord
@@ -53,7 +53,7 @@ class BlockingJobs:
     def enqueue_many[T = Any](self, calls: Iterable[Call[T]]) -> list[JobHandle[T]]:
         """Store calls in one transaction, all or none. At most 10,000."""
         given = check_batch(calls)  # The iterable may read a database, so it is read in the caller's thread.
-        enqueuer = self._jobs._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
+        enqueuer = enqueuer_of(self._jobs).with_context_read()
         return self._write(self._runtime, lambda _: enqueuer.enqueue_many(given))
 
     def get(self, job_id: str) -> JobRecord | None:
@@ -103,7 +103,7 @@ class BlockingJobs:
         if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:
             self._runtime.call_from_thread(self._jobs.close)
 
-    def _write[T](self, runtime: JobRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
+    def _write[T](self, runtime: ClientRuntime, work: Callable[[Jobs], Coroutine[Any, Any, T]]) -> T:
         self._note_opening()
         return runtime.write_from_thread(lambda: work(self._jobs))
 

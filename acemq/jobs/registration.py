@@ -20,6 +20,7 @@ from acemq.jobs.worker.once.task import OnceTask
 
 
 def register_task(
+    runtime: JobRuntime,
     enqueuer: Enqueuer,
     name: str,
     options: TaskOptions,
@@ -27,7 +28,6 @@ def register_task(
     function: Callable[..., Any],
 ) -> Task[..., Any]:
     """Make a task of the function. Enter it, its rate and its hook under its name and each alias."""
-    runtime = enqueuer.runtime
     names = (name, *options.aliases)
     if isinstance(function, Task):
         raise TaskDefinitionError(f"{function!r} is a task already; for a second name, use aliases=")

@@ -12,7 +12,8 @@ from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError
 from acemq.jobs import ConfiguredTask, Jobs
 from acemq.jobs.jobs import runtime_of
-from acemq.jobs.tasks.runtime import JobRuntime, StoreUse, visiting_runtimes
+from acemq.jobs.tasks.client_runtime import ClientRuntime, StoreUse
+from acemq.jobs.tasks.runtime import JobRuntime, visiting_runtimes
 from acemq.jobs.values import JobRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.jobs.jobs import address_of
@@ -29,7 +30,7 @@ class IsolatedJobs:
         self._clock, self._program, self._more, self._patience = clock, program, more, patience
         self._stores: dict[object, StandInStore] = {}
         """The stand-in for each store address. `Jobs` that share a store in production share one here."""
-        self._replaced: dict[JobRuntime, StoreUse] = {}
+        self._replaced: dict[ClientRuntime, StoreUse] = {}
         self._own_workers: list[SteppedWorker] = []
 
     @property

@@ -17,6 +17,7 @@ from acemq.jobs.limits import check_span
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.registry import check_job_store
 from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.records import readable
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import JobFilter, JobRecord, JobState, JobView, Place
@@ -154,7 +155,7 @@ async def worker_on(
         yield worker
 
 
-def jobs_of_task(store: JobStore, runtime: JobRuntime, task: str) -> list[JobRecord]:
+def jobs_of_task(store: JobStore, runtime: ClientRuntime, task: str) -> list[JobRecord]:
     if not isinstance(store, HarnessStore):
         raise ConfigurationError("enqueued() cannot read the store given as store=; use jobs.read.page()")
     return [readable(job, runtime.tasks) for job in store.of_task(task)]

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from acemq.core.clock import waits_for_clock
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.memory import MemoryJobStore
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.context import Middleware
 from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Fetched, JobRecord, Purged, Retention, WorkerRecord
@@ -68,7 +69,7 @@ class HarnessStore(MemoryJobStore):
         return sorted(jobs, key=lambda job: job.id)
 
 
-def deleted_jobs(runtime: JobRuntime) -> Mapping[str, JobRecord]:
+def deleted_jobs(runtime: ClientRuntime) -> Mapping[str, JobRecord]:
     return store.deleted if isinstance(store := runtime.store_loop.store, HarnessStore) else {}
 
 
@@ -114,7 +115,7 @@ class SteppedWorker:
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
     @staticmethod
-    def of(runtime: JobRuntime) -> SteppedWorker | None:
+    def of(runtime: ClientRuntime) -> SteppedWorker | None:
         """Return the worker on the store that the runtime uses now: that of the innermost harness."""
         return next((each for each in reversed(_open_workers) if each.runtime is runtime), None)
 

@@ -16,7 +16,7 @@ from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
 from acemq.jobs import BlockingJobs, Call, ConfiguredTask, JobHandle, Jobs
-from acemq.jobs.jobs import JobsOptions, runtime_of, workers_of
+from acemq.jobs.jobs import JobsOptions, enqueuer_of, runtime_of, workers_of
 from acemq.jobs.limits import check_list
 from acemq.jobs.tasks.enqueueing import IDS_OF_STEP
 from acemq.jobs.tasks.signals import KeySignal
@@ -54,8 +54,8 @@ class Project:
         self._declared: DeclaredTasks | None = None
         self._deaths: TaskDeaths | None = None
         self._blocking = BlockingJobs(self.jobs)
-        runtime_of(self.jobs).enqueue_of_framework = self.enqueue
-        runtime_of(self.jobs).signal_of_framework = self.signal_by_key
+        enqueuer_of(self.jobs).enqueue_of_framework = self.enqueue
+        enqueuer_of(self.jobs).signal_of_framework = self.signal_by_key
 
     def _given(self, names: tuple[str, ...]) -> dict[str, Any]:
         given = {name: self.options[name] for name in names if name in self.options}

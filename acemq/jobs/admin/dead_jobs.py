@@ -370,7 +370,7 @@ async def family_to_requeue(runtime: JobRuntime, job: JobRecord) -> Family:
     """A workflow that came back without one of its children would die, and its parent take that for an outcome."""
     store = await runtime.opened()
     being_cancelled = await _parents_being_cancelled(store, job)  # First, as such a cancel outdates the next read.
-    family = await _read_family(store, Children(store, runtime), job)
+    family = await _read_family(store, Children(store, runtime.codecs), job)
     members = list(family.members())
     if lost := sum(each.lost for each in members):
         raise ConfigurationError(

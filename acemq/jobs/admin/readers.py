@@ -26,8 +26,8 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT, has_error
 from acemq.jobs.stores.signals import Entries, signals_for
 from acemq.jobs.tasks.child_counts import ChildCounter
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.records import readable, revealed
-from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import JobWait, open_waits
 from acemq.jobs.values import (
     Actor,
@@ -56,7 +56,7 @@ EXACT_COUNT = 10_000
 class JobReader:
     """`Jobs.read`: lists, counts and histories. No call changes a job."""
 
-    def __init__(self, runtime: JobRuntime) -> None:
+    def __init__(self, runtime: ClientRuntime) -> None:
         self._runtime = runtime
 
     async def page(
@@ -171,7 +171,7 @@ class JobReader:
 class WorkerReader:
     """`Jobs.workers`: the workers of all processes."""
 
-    def __init__(self, runtime: JobRuntime) -> None:
+    def __init__(self, runtime: ClientRuntime) -> None:
         self._runtime = runtime
 
     async def all(self) -> list[WorkerRecord]:
@@ -182,7 +182,7 @@ class WorkerReader:
 class Audit:
     """`Jobs.audit`: who has changed what."""
 
-    def __init__(self, runtime: JobRuntime) -> None:
+    def __init__(self, runtime: ClientRuntime) -> None:
         self._runtime = runtime
 
     async def page(self, after: Cursor | None = None, most: int = PAGE_SIZE) -> Page[AuditRecord]:

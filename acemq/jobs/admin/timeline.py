@@ -30,11 +30,10 @@ from acemq.jobs.stores.signals import (
     signals_for,
 )
 from acemq.jobs.tasks.child_counts import CHILD_RESULT, read_statuses
-from acemq.jobs.tasks.children import enqueued_by, enqueued_ids, unpack_handles
-from acemq.jobs.tasks.enqueueing import JobHandle
+from acemq.jobs.tasks.children import RecordedHandle, enqueued_by, enqueued_ids, unpack_handles
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.records import REDACTED
 from acemq.jobs.tasks.results import RecordReader
-from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.tasks.signals import taken_signals, unread_signals
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobStatus
@@ -106,7 +105,7 @@ class _FailedAttempt(NamedTuple):
     retry_at: datetime | None = None
 
 
-async def read_timeline(job: JobRecord, runtime: JobRuntime) -> list[TimelineEntry]:
+async def read_timeline(job: JobRecord, runtime: ClientRuntime) -> list[TimelineEntry]:
     """Return the timeline. Its values are redacted if the arguments of this record are."""
     store = runtime.store
     entries = await JobTimeline(job, await store.steps(job.id), await store.attempts(job.id), runtime).read()
@@ -116,7 +115,7 @@ async def read_timeline(job: JobRecord, runtime: JobRuntime) -> list[TimelineEnt
 
 
 class JobTimeline:
-    def __init__(self, job: JobRecord, entries: Entries, runs: Sequence[AttemptRecord], runtime: JobRuntime) -> None:
+    def __init__(self, job: JobRecord, entries: Entries, runs: Sequence[AttemptRecord], runtime: ClientRuntime) -> None:
         self._job = job
         self._entries = entries
         self._runtime = runtime
@@ -267,8 +266,8 @@ class JobTimeline:
         tasks = {job_id: job_id for job_id in self._enqueued.get(enqueued_by(enqueuer), ())}
         if stamp is not None:
             tasks |= {job_id: job_id for job_id in stamp.children}
-        if returned := unpack_handles(result, self._runtime):
-            handles = [returned] if isinstance(returned, JobHandle) else returned
+        if returned := unpack_handles(result):
+            handles = [returned] if isinstance(returned, RecordedHandle) else returned
             if not all(each.was_new for each in handles):  # The id that was recorded for a duplicate names no job.
                 tasks.clear()
             tasks |= {each.id: each.task for each in handles}

@@ -5,10 +5,11 @@ from base64 import b85decode, b85encode
 from collections import defaultdict
 from collections.abc import Sequence
 from itertools import batched
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
+from acemq.codec import Codecs
 from acemq.jobs.formats.ids import digest
 from acemq.jobs.formats.saga_log import log_of
 from acemq.jobs.stores import JobStore
@@ -17,9 +18,7 @@ from acemq.jobs.stores.sagas import SAGA_PREFIX
 from acemq.jobs.stores.signals import ENQUEUED, PREFIX, Entries
 from acemq.jobs.tasks.cancels import cancel_now, is_cancelled_with, note_for_children, was_cancelled
 from acemq.jobs.tasks.child_counts import CHILD_DEATH, CHILD_RESULT, read_statuses
-from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import RecordReader
-from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import Actor, CancelResult, EncodedResult, FencedId, JobRecord, JobState, JobStatus
 
 type AnyJob = JobRecord | JobStatus
@@ -33,10 +32,9 @@ _HANDLES = "acemq.jobs"
 class Children:
     """The children of a job are those that its steps have enqueued, apart from the steps that undo a saga."""
 
-    def __init__(self, store: JobStore, runtime: JobRuntime) -> None:
+    def __init__(self, store: JobStore, codecs: Codecs) -> None:
         self._store = store
-        self._runtime = runtime
-        self._reader = RecordReader(runtime.codecs)
+        self._reader = RecordReader(codecs)
 
     async def ids_of(self, job: AnyJob) -> list[str]:
         """The newest come first, as the cancel of an older one could release those behind its lock or after its end."""
@@ -54,8 +52,8 @@ class Children:
 
     def _returned_in(self, entry: EncodedResult) -> set[str]:
         result, stamp = self._reader.read(entry)
-        returned = unpack_handles(result, self._runtime) or []
-        handles = [returned] if isinstance(returned, JobHandle) else returned
+        returned = unpack_handles(result) or []
+        handles = [returned] if isinstance(returned, RecordedHandle) else returned
         return {each.id for each in handles if each.was_new}.union(stamp.children if stamp else ())
 
     async def lost_among(self, job: AnyJob, deleted: set[str]) -> set[str]:
@@ -114,6 +112,15 @@ def _is_saga(job: AnyJob) -> bool:
 # The stored forms of children. Workers write them, and the timeline reads them too.
 
 
+class RecordedHandle(NamedTuple):
+    """A `JobHandle` as the record of a step has it."""
+
+    id: str
+    task: str
+    queue: str
+    was_new: bool
+
+
 def enqueued_by(step: str) -> str:
     """Return how the names begin of the entries with the calls that a step has enqueued."""
     return f"{ENQUEUED}{digest(step)} "
@@ -128,30 +135,18 @@ def enqueued_ids(entries: Entries) -> dict[str, list[str]]:
     return found
 
 
-def with_handles(value: Any, runtime: JobRuntime) -> Any:
-    """Replace a framework's objects for enqueued jobs by handles, if the value is one or a list of them."""
-    makers = runtime.handle_makers
-    if makers and value.__class__ is list:
-        return [makers[each.__class__](each) if each.__class__ in makers else each for each in value]
-    return makers[value.__class__](value) if value.__class__ in makers else value
-
-
-def pack_handles(value: JobHandle | Sequence[JobHandle]) -> dict[str, object]:
-    if isinstance(value, JobHandle):
-        return {_HANDLE: _fields_of(value)}
-    columns = list(zip(*map(_fields_of, value), strict=True))
+def pack_handles(value: RecordedHandle | list[RecordedHandle]) -> dict[str, object]:
+    if isinstance(value, RecordedHandle):
+        return {_HANDLE: list(value)}
+    columns = list(zip(*value, strict=True))
     return {_HANDLES: b85encode(zlib.compress(msgspec.json.encode(columns))).decode()}
 
 
-def unpack_handles(value: Any, runtime: JobRuntime) -> JobHandle | list[JobHandle] | None:
+def unpack_handles(value: Any) -> RecordedHandle | list[RecordedHandle] | None:
     """Return the handles that a decoded result stands for, or `None` if it is an ordinary one."""
     if value.__class__ is dict and _HANDLE in value:
-        return JobHandle(runtime, *value[_HANDLE])
+        return RecordedHandle(*value[_HANDLE])
     if value.__class__ is dict and _HANDLES in value:
         columns: list[list[Any]] = msgspec.json.decode(zlib.decompress(b85decode(value[_HANDLES])))
-        return [JobHandle(runtime, *fields) for fields in zip(*columns, strict=True)]
+        return [RecordedHandle(*fields) for fields in zip(*columns, strict=True)]
     return None
-
-
-def _fields_of(handle: JobHandle) -> list[object]:
-    return [handle.id, handle.task, handle.queue, handle.was_new]

@@ -36,9 +36,10 @@ from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.stores import JobStore, TransactionalJobWriter
 from acemq.jobs.tasks.advice import FOR_GET, HANDLE_METHODS
 from acemq.jobs.tasks.calls import Call
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.context import CURRENT_JOB, is_in_step, run_of
 from acemq.jobs.tasks.once import ONCE_TRANSACTION
-from acemq.jobs.tasks.runtime import JobRuntime
+from acemq.jobs.tasks.signals import KeySignal
 from acemq.jobs.tasks.store_calls import try_again
 from acemq.jobs.tasks.telemetry import error_line
 from acemq.jobs.tasks.watching import JobUpdate, JobWatch
@@ -66,7 +67,7 @@ class JobHandle[R = Any]:
     __slots__ = ("_created_at", "_runtime", "id", "queue", "task", "was_new")
 
     def __init__(
-        self, runtime: JobRuntime, id: str, task: str, queue: str, was_new: bool, created_at: datetime | None = None
+        self, runtime: ClientRuntime, id: str, task: str, queue: str, was_new: bool, created_at: datetime | None = None
     ) -> None:
         self._runtime, self._created_at = runtime, created_at
         self.id, self.task, self.queue = id, task, queue
@@ -215,10 +216,14 @@ def _growing_pauses() -> Iterator[float]:
 class Enqueuer:
     """Writes the calls of tasks into the store."""
 
-    def __init__(self, runtime: JobRuntime, context: HeaderSource | None = None) -> None:
+    def __init__(self, runtime: ClientRuntime, context: HeaderSource | None = None) -> None:
         self.runtime = runtime
         self._telemetry = runtime.telemetry
         self._context = context
+        self.enqueue_of_framework: Callable[..., JobHandle] | None = None
+        """Takes the task and the arguments of each `enqueue_sync`, to store the job in the framework's transaction."""
+        self.signal_of_framework: Callable[[KeySignal], bool] | None = None
+        """Sends the signal of each `signal_sync` in that transaction."""
 
     def with_context_read(self) -> Enqueuer:
         """Return an enqueuer that has this thread's context, for a call in another one: it may be thread-local."""
@@ -381,7 +386,7 @@ def _in_order_of(jobs: list[NewJob], ordered: list[NewJob], stored: list[Inserte
     return [by_id[job.id] for job in jobs]
 
 
-def check_cost(job: NewJob, runtime: JobRuntime) -> None:
+def check_cost(job: NewJob, runtime: ClientRuntime) -> None:
     """It is not a check of `task.call`, which a workflow repeats in each replay, perhaps under a lower rate."""
     if (cost := cost_of(job.headers)) == 1:
         return

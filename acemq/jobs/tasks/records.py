@@ -2,18 +2,28 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, Protocol
 
 import msgspec
 
 from acemq.engine.telemetry.redaction import REDACTED as REDACTED
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, UnknownTaskError
 from acemq.jobs.formats.headers import REDACT_HEADER
-from acemq.jobs.tasks.task import Task
+from acemq.jobs.tasks.arguments import Arguments
+from acemq.jobs.tasks.calls import TaskOptions
+from acemq.jobs.tasks.results import ResultCodec
 from acemq.jobs.values import JobRecord, JobState
 
 
-def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
+class KnownTask(Protocol):
+    """What a reader of jobs needs of their `Task`."""
+
+    arguments: Arguments
+    defaults: TaskOptions
+    result_codec: ResultCodec | None
+
+
+def readable(record: JobRecord, tasks: Mapping[str, KnownTask]) -> JobRecord:
     """Return the record with its arguments decoded, and without the values that its task redacts."""
     if record.state is JobState.SUCCEEDED and record.progress not in (None, 100):
         # The job has done more since its last report, so that note no longer holds.
@@ -29,13 +39,13 @@ def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecor
     return msgspec.structs.replace(record, arguments=arguments, payload=REDACTED, original_payload=original)
 
 
-def revealed(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
+def revealed(record: JobRecord, tasks: Mapping[str, KnownTask]) -> JobRecord:
     """Return the record with all its arguments decoded."""
     return msgspec.structs.replace(record, arguments=_decoded(record, tasks.get(record.task)))
 
 
 def encode_edit(
-    record: JobRecord, arguments: Mapping[str, object], task: Task[..., Any] | None, *, unchecked: bool
+    record: JobRecord, arguments: Mapping[str, object], task: KnownTask | None, *, unchecked: bool
 ) -> tuple[str, str]:
     """Return new arguments of a job, encoded, and their content type. A redacted one given as `•••` keeps its value."""
     edited = dict(arguments)
@@ -55,7 +65,7 @@ def encode_edit(
     return task.arguments.encode(edited)
 
 
-def _decoded(record: JobRecord, task: Task[..., Any] | None) -> dict[str, object] | None:
+def _decoded(record: JobRecord, task: KnownTask | None) -> dict[str, object] | None:
     with suppress(DecodeError, msgspec.DecodeError, RecursionError):
         if task is not None:
             return task.arguments.decode(record.payload, record.content_type)
@@ -63,5 +73,5 @@ def _decoded(record: JobRecord, task: Task[..., Any] | None) -> dict[str, object
     return None
 
 
-def _hidden(record: JobRecord, task: Task[..., Any] | None) -> set[str]:
+def _hidden(record: JobRecord, task: KnownTask | None) -> set[str]:
     return {*record.headers.get(REDACT_HEADER, "").split(), *(() if task is None else task.defaults.redact)}

@@ -42,9 +42,9 @@ from acemq.jobs.stores.signals import (
     receipt_of,
 )
 from acemq.jobs.tasks.arguments import read_untyped
+from acemq.jobs.tasks.client_runtime import ClientRuntime
 from acemq.jobs.tasks.context import CURRENT_JOB, check_wait_name
 from acemq.jobs.tasks.results import with_class, write_fields
-from acemq.jobs.tasks.runtime import JobRuntime
 from acemq.jobs.values import MAX_ENTRY_BYTES, Actor, AttemptRecord, EncodedResult, JobFilter, JobRecord, Place, Signal
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
@@ -135,7 +135,7 @@ def transactional(store: JobStore, call: str) -> TransactionalSignals:
     return cast("TransactionalSignals", store)
 
 
-async def send_signal(runtime: JobRuntime, signal: Signal) -> bool:
+async def send_signal(runtime: ClientRuntime, signal: Signal) -> bool:
     """Store a signal, in the transaction of the caller's `once` if the jobs are in its database."""
     if (joined := runtime.transaction_to_join()) is not None:
         writer = transactional(runtime.store, "once()")
@@ -149,7 +149,7 @@ async def send_signal(runtime: JobRuntime, signal: Signal) -> bool:
 
 
 def new_signal(
-    runtime: JobRuntime, job_id: str, name: str, value: object, id: str | None, by: str | Actor | None = None
+    runtime: ClientRuntime, job_id: str, name: str, value: object, id: str | None, by: str | Actor | None = None
 ) -> Signal:
     """Check and encode a signal. Raises `JobRefusedError`."""
     job_id = check_id(job_id)
@@ -220,7 +220,7 @@ class KeySignal:
 
     def __init__(
         self,
-        runtime: JobRuntime,
+        runtime: ClientRuntime,
         tasks: Sequence[str],
         key: str,
         name: str,
@@ -232,15 +232,15 @@ class KeySignal:
         self._key = check_text("dedupe key", key, KEY_LIMIT)
         self._signal = new_signal(runtime, "unknown", name, value, check_text("signal id", id, KEY_LIMIT), by)
 
-    async def send(self, runtime: JobRuntime) -> bool:
+    async def send(self, runtime: ClientRuntime) -> bool:
         return await send_signal(runtime, await self._addressed(await runtime.joined()))
 
-    async def send_in(self, runtime: JobRuntime, within: AsyncTransaction) -> bool:
+    async def send_in(self, runtime: ClientRuntime, within: AsyncTransaction) -> bool:
         writer = transactional(runtime.store, "signal_in")
         signal = await _joining(runtime.store, "signal_in").call_in(within, self._addressed)
         return await writer.signal_in(within, signal)
 
-    def send_in_sync(self, runtime: JobRuntime, within: SyncTransaction) -> bool:
+    def send_in_sync(self, runtime: ClientRuntime, within: SyncTransaction) -> bool:
         writer = transactional(runtime.store, "signal_in_sync")
         signal = _joining(runtime.store, "signal_in_sync").call_in_sync(within, self._addressed)
         return writer.signal_in_sync(within, signal)

@@ -52,7 +52,9 @@ from acemq.jobs.tasks.arguments import Arguments, has_succeeded, read_untyped
 from acemq.jobs.tasks.calls import Call, EnqueueOptions, TaskOptions, check_after, check_tags
 from acemq.jobs.tasks.context import CURRENT_JOB, JobContext
 from acemq.jobs.tasks.direct_calls import DirectCall
+from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.tasks.results import ResultCodec, declares_restart, result_type
+from acemq.jobs.tasks.signals import KeySignal, holder_of
 from acemq.jobs.tasks.store_calls import Outages
 from acemq.jobs.values import (
     GROUP_LIMIT,
@@ -64,8 +66,6 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.values.limits import MAX_RATE
 lazy from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
-lazy from acemq.jobs.tasks.enqueueing import Enqueuer, JobHandle
-lazy from acemq.jobs.tasks.signals import KeySignal, holder_of
 
 type TrackingHandler = Callable[[Message[Any]], Awaitable[Ack]]
 
@@ -228,7 +228,7 @@ class ConfiguredTask[**P, R]:
         A task of Django's `get_jobs()` joins `transaction.atomic()`. Raises `LoopError` in a running event loop.
         """
         self._enqueuer.check_may_block()
-        if (of_framework := self._enqueuer.runtime.enqueue_of_framework) is not None:
+        if (of_framework := self._enqueuer.enqueue_of_framework) is not None:
             return of_framework(self, *args, **kwargs)
         return self._enqueuer.enqueue_sync(self.call(*args, **kwargs))
 
@@ -379,7 +379,7 @@ class Task[**P, R](ConfiguredTask[P, R]):
         self._enqueuer.check_may_block("signal")
         runtime = self._enqueuer.runtime
         signal = KeySignal(runtime, self.names, key, name, value, id, by)
-        if (of_framework := runtime.signal_of_framework) is not None:
+        if (of_framework := self._enqueuer.signal_of_framework) is not None:
             return of_framework(signal)
         return runtime.write_from_thread(partial(signal.send, runtime))
 

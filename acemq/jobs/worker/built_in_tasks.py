@@ -46,7 +46,7 @@ class ChildCancels:
         if (parent := await store.get(job_id)) is None or is_resumed(parent):
             return
         own = current_job()
-        children = Children(store, self._worker.runtime)
+        children = Children(store, self._worker.runtime.codecs)
 
         def id_for(child: JobStatus) -> str:
             return derived_job_id(f"{own.id} {child.id}", own.created_at)

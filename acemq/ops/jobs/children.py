@@ -21,7 +21,7 @@ def counted_children(count: int, kind: str = "") -> str:
 
 
 async def children_of(jobs: Jobs) -> Children:
-    return Children(await opened_store(jobs), runtime_of(jobs))
+    return Children(await opened_store(jobs), runtime_of(jobs).codecs)
 
 
 async def describe_left(jobs: Jobs, job_id: str) -> str:

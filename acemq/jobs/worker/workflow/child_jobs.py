@@ -21,7 +21,6 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.signals import PREFIX, WAKE_TASK, as_entry, receipt_of, signal_entry, signals_for
 from acemq.jobs.tasks.cancels import CANCELLED_CHILDREN, WITH_CHILDREN, is_cancelled_with
 from acemq.jobs.tasks.child_counts import CHILD_DEATH, CHILD_RESULT, wake_job_id, wake_signal
-from acemq.jobs.tasks.children import unpack_handles, with_handles
 from acemq.jobs.tasks.context import WaitRequest
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import RecordReader, ResultCodec
@@ -31,7 +30,7 @@ from acemq.jobs.worker.built_in_tasks import send_wake
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.handling.run_state import RunState
 from acemq.jobs.worker.workflow.journal import MAX_CALLS_AT_ONCE, Journal
-from acemq.jobs.worker.workflow.step_codec import are_handles
+from acemq.jobs.worker.workflow.step_codec import are_handles, handles_in, with_handles
 
 LONGEST_INTERVAL = timedelta(hours=12)
 SHORTEST_INTERVAL = timedelta(seconds=5)
@@ -276,7 +275,7 @@ class StartedJobs:
         for name, entry in self._journal.entries.items():
             if not name.startswith(PREFIX):
                 result, _ = reader.read(entry)
-                self.note_result(unpack_handles(result, runtime))
+                self.note_result(handles_in(result, runtime))
 
     async def collect(self, awaited: Container[str] = (), *, may_write: bool = True) -> timedelta | None:
         """Return after what time to collect again, if at all. The jobs in `awaited` are left to their waits."""

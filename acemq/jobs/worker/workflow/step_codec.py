@@ -8,7 +8,7 @@ from typing import Any, get_args, get_origin
 from acemq._util.inspection import remembered, without_alias
 from acemq.errors import EncodeError, FatalError
 from acemq.jobs.formats.notes import Stamp
-from acemq.jobs.tasks.children import pack_handles, unpack_handles, with_handles
+from acemq.jobs.tasks.children import RecordedHandle, pack_handles, unpack_handles
 from acemq.jobs.tasks.enqueueing import JobHandle
 from acemq.jobs.tasks.results import ResultCodec, result_type
 from acemq.jobs.tasks.runtime import JobRuntime
@@ -34,7 +34,7 @@ class StepCodec:
         # The size of this record is not the program's choice, so only the store limits it.
         most = self._runtime.store.capabilities.max_result
         try:
-            return self._codec.encode(pack_handles(value), self._what, stamp, most=most)
+            return self._codec.encode(_packed(value), self._what, stamp, most=most)
         except FatalError as error:
             if error.__cause__ is not None:  # The codec has refused it.
                 raise
@@ -51,7 +51,7 @@ class StepCodec:
 
     def decode(self, encoded: EncodedResult) -> Any:
         value = self._codec.decode(encoded, self._what)
-        return unpack_handles(value, self._runtime) or value
+        return handles_in(value, self._runtime) or value
 
 
 def _function_of(call: Callable[..., object]) -> Callable[..., object]:
@@ -64,6 +64,32 @@ def _function_of(call: Callable[..., object]) -> Callable[..., object]:
 def _kind_of(function: Callable[..., object], *classes: type) -> object:
     kind = result_type(function, *classes)
     return Any if _is_for_handles(kind, classes) else kind
+
+
+def with_handles(value: Any, runtime: JobRuntime) -> Any:
+    """Replace a framework's objects for enqueued jobs by handles, if the value is one or a list of them."""
+    makers = runtime.handle_makers
+    if makers and value.__class__ is list:
+        return [makers[each.__class__](each) if each.__class__ in makers else each for each in value]
+    return makers[value.__class__](value) if value.__class__ in makers else value
+
+
+def handles_in(result: object, runtime: JobRuntime) -> JobHandle | list[JobHandle] | None:
+    """Return the handles that a decoded result stands for, or `None` if it is an ordinary one."""
+    recorded = unpack_handles(result)
+    if isinstance(recorded, list):
+        return [JobHandle(runtime, *each) for each in recorded]
+    return None if recorded is None else JobHandle(runtime, *recorded)
+
+
+def _packed(value: JobHandle | list[JobHandle]) -> dict[str, object]:
+    if isinstance(value, JobHandle):
+        return pack_handles(_recorded(value))
+    return pack_handles([_recorded(each) for each in value])
+
+
+def _recorded(handle: JobHandle) -> RecordedHandle:
+    return RecordedHandle(handle.id, handle.task, handle.queue, handle.was_new)
 
 
 def are_handles(value: Any) -> bool:
