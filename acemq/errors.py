@@ -182,7 +182,9 @@ class CapabilityError(ConfigurationError):
     """
 
     def __init__(self, transport: str, capability: str, option: str, advice: str = "") -> None:
-        self.transport, self.capability, self.option = transport, capability, option
+        self.transport = transport
+        self.capability = capability
+        self.option = option
         super().__init__(
             f"{option} needs {capability}, which {transport} does not have{'. ' if advice else ''}{advice}"
         )
@@ -230,7 +232,9 @@ class PipelineTypeError(ConfigurationError, TypeError):
     """A pipeline step does not take the payload class of the step before it."""
 
     def __init__(self, step: str, takes: str, gives: str, text: str) -> None:
-        self.step, self.takes, self.gives = step, takes, gives
+        self.step = step
+        self.takes = takes
+        self.gives = gives
         super().__init__(text)
 
 
@@ -242,7 +246,9 @@ class PartitionCountError(ConfigurationError):
     """
 
     def __init__(self, text: str, *, name: str, wanted: int, found: int) -> None:
-        self.name, self.wanted, self.found = name, wanted, found
+        self.name = name
+        self.wanted = wanted
+        self.found = found
         super().__init__(text)
 
 
@@ -254,7 +260,9 @@ class JobRefusedError(ConfigurationError):
     """A value of a job is beyond the limits. Nothing was stored."""
 
     def __init__(self, field: str, value: object, rule: str) -> None:
-        self.field, self.value, self.rule = field, value, rule
+        self.field = field
+        self.value = value
+        self.rule = rule
         shown = repr(value)
         super().__init__(f"{field} {shown if len(shown) <= 100 else shown[:97] + '…'} {rule}")
 
@@ -263,7 +271,8 @@ class ScheduleError(ConfigurationError):
     """A CRON expression or its time zone is wrong. `position` is the wrong character, counted from 1, or `None`."""
 
     def __init__(self, text: str, *, expression: str, position: int | None = None) -> None:
-        self.expression, self.position = expression, position
+        self.expression = expression
+        self.position = position
         super().__init__(text)
 
 
@@ -274,7 +283,8 @@ class ScheduleConflictError(ConfigurationError):
     """
 
     def __init__(self, schedule: str, version: int) -> None:
-        self.schedule, self.version = schedule, version
+        self.schedule = schedule
+        self.version = version
         super().__init__(
             f"schedule {schedule!r} is stored with another declaration of version {version}; "
             f"to replace it, declare it with version={version + 1}"
@@ -348,7 +358,10 @@ class PublishError(AcemqError):
     def __init__(
         self, text: str, *, exchange: str = "", routing_key: str = "", message_id: str = "", code: int | None = None
     ) -> None:
-        self.exchange, self.routing_key, self.message_id, self.code = exchange, routing_key, message_id, code
+        self.exchange = exchange
+        self.routing_key = routing_key
+        self.message_id = message_id
+        self.code = code
         super().__init__(text)
 
 
@@ -380,7 +393,8 @@ class MessageTooLargeError(PublishRefusedError):
     """
 
     def __init__(self, text: str, *, size: int, limit: int, **where: Any) -> None:
-        self.size, self.limit = size, limit
+        self.size = size
+        self.limit = limit
         super().__init__(text, **where)
 
 
@@ -456,7 +470,8 @@ class SchemaNotFoundError(AcemqError):
     """
 
     def __init__(self, *, subject: str | None = None, id: int | None = None) -> None:
-        self.subject, self.id = subject, id
+        self.subject = subject
+        self.id = id
         wanted = f"with id {id}" if subject is None else f"of subject {subject!r}"
         super().__init__(f"the schema registry has no schema {wanted}")
 
@@ -548,7 +563,8 @@ class RequestTimeoutError(AcemqError, TimeoutError):
     """No reply came within the time limit. The work may have been done all the same."""
 
     def __init__(self, text: str, *, message_id: str, after: timedelta) -> None:
-        self.message_id, self.after = message_id, after
+        self.message_id = message_id
+        self.after = after
         super().__init__(text)
 
 
@@ -571,7 +587,8 @@ class LeaseLostError(AcemqError):
     """
 
     def __init__(self, what: str, token: int) -> None:
-        self.what, self.token = what, token
+        self.what = what
+        self.token = token
         super().__init__(f"the claim of {what} (fencing token {token}) expired and was taken over; use a longer lease=")
 
 
@@ -620,7 +637,8 @@ class ScheduleBusyError(JobError):
     """
 
     def __init__(self, schedule: str, job_id: str, *, scheduled_for: object = None) -> None:
-        self.schedule, self.job_id = schedule, job_id
+        self.schedule = schedule
+        self.job_id = job_id
         why = "has not ended; wait for it" if scheduled_for is None else f"was made for {scheduled_for}; look at it"
         super().__init__(f"job {job_id} of schedule {schedule!r} {why}, or force a second run")
 
@@ -632,7 +650,9 @@ class StaleRevisionError(JobError):
     """
 
     def __init__(self, what: str, *, seen: int, found: int | None) -> None:
-        self.what, self.seen, self.found = what, seen, found
+        self.what = what
+        self.seen = seen
+        self.found = found
         now = "it cannot be changed any more" if found is None else f"it has revision {found} now"
         super().__init__(f"{what} was changed after revision {seen}: {now}; read it again")
 
@@ -641,7 +661,8 @@ class JobFailedError(JobError):
     """The job whose result was asked for is dead. `reason` is its `DeadReason`."""
 
     def __init__(self, job_id: str, reason: str, last_error: str | None = None) -> None:
-        self.job_id, self.reason = job_id, reason
+        self.job_id = job_id
+        self.reason = reason
         detail = f": {last_error}" if last_error else ""
         super().__init__(f"job {job_id} is dead ({reason}){detail}; it has no result unless it is requeued")
 
@@ -657,7 +678,9 @@ class NotWaitingError(JobError):
     """
 
     def __init__(self, job_id: str, name: str, why: str, *, is_repeat: bool = False) -> None:
-        self.job_id, self.name, self.is_repeat = job_id, name, is_repeat
+        self.job_id = job_id
+        self.name = name
+        self.is_repeat = is_repeat
         super().__init__(f"signal {name!r} is refused, as job {job_id} {why}")
 
 

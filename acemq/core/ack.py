@@ -31,7 +31,9 @@ class Ack:
     def __init__(
         self, verdict: Verdict, reason: BaseException | str | None = None, delay: timedelta | None = None
     ) -> None:
-        self.verdict, self.reason, self.delay = verdict, reason, delay
+        self.verdict = verdict
+        self.reason = reason
+        self.delay = delay
 
     @staticmethod
     def accept() -> Ack:

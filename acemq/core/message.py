@@ -128,7 +128,8 @@ class Message[T]:
     )
 
     def __init__(self, payload: T, delivery: Delivery, clock: Clock = SYSTEM) -> None:
-        self._payload, self._clock = payload, clock
+        self._payload = payload
+        self._clock = clock
         self.delivery = delivery
         """The delivery of the transport, for the library itself."""
         self._attempt = 0

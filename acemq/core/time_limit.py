@@ -18,7 +18,9 @@ class HandlerTimeLimit:
 
     def __init__(self, limit: timedelta, clock: Clock, on_late: Callable[..., None]) -> None:
         self._task: asyncio.Task[object] | None = _current_task()
-        self._limit, self._clock, self._on_late = limit, clock, on_late
+        self._limit = limit
+        self._clock = clock
+        self._on_late = on_late
         self._is_late = False
         self._timers: tuple[Timer, ...] = ()
 

@@ -45,9 +45,19 @@ _STATUS_ATTRIBUTES = ("status_code", "status", "http_status")
 _SERVER_ERRORS = range(500, 600)
 _UNKNOWN_IN_GRPC = frozenset({"CANCELLED", "UNKNOWN", "DEADLINE_EXCEEDED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"})
 _BAD_DATA_AND_BUGS = (
-    *(ValueError, LookupError, TypeError, AttributeError, NameError),
-    *(ArithmeticError, SyntaxError, StopIteration, RuntimeError, EOFError),
-    *(ImportError, struct.error, zlib.error),
+    ValueError,
+    LookupError,
+    TypeError,
+    AttributeError,
+    NameError,
+    ArithmeticError,
+    SyntaxError,
+    StopIteration,
+    RuntimeError,
+    EOFError,
+    ImportError,
+    struct.error,
+    zlib.error,
 )
 _UNREADABLE_ANSWERS = frozenset({"JSONDecodeError", "BadGzipFile", "BadZipFile", "ExpatError"})
 """These count wherever they are raised, because clients such as requests raise them again."""

@@ -51,7 +51,9 @@ class _Call:
 
     def __init__(self, alias: str, task: Task, atomic_in: str | None) -> None:
         """`atomic_in`: the database in whose transaction the function runs and its job ends."""
-        self._alias, self._task, self._atomic_in = alias, task, atomic_in
+        self._alias = alias
+        self._task = task
+        self._atomic_in = atomic_in
         self.sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
         # Logs and faults show these names.
         self.__module__ = task.func.__module__

@@ -21,9 +21,24 @@ _TOMBSTONE = "tombstone"
 
 _OF_FAILURE = (h.ERROR, *h.FORENSICS)
 _OF_ITS_WAY = (
-    *(h.ROUTE, h.ROUTE_POSITION, h.ROUTE_ID, h.ROUTE_LAP, h.ROUTING_SLIP, h.REPLY_TO),
-    *(h.KEY, h.KEY_HASH, h.KEY_IS_OWN, PARTITION_KEY, h.STREAM_OFFSET, h.DERIVED_FROM, RECORD_HEADER),
-    *(h.REPLAYED_FROM, h.REPLAYED_AT, h.REPLAY_COUNT, h.REFUSALS, *h.LEGACY_REPLAY),
+    h.ROUTE,
+    h.ROUTE_POSITION,
+    h.ROUTE_ID,
+    h.ROUTE_LAP,
+    h.ROUTING_SLIP,
+    h.REPLY_TO,
+    h.KEY,
+    h.KEY_HASH,
+    h.KEY_IS_OWN,
+    PARTITION_KEY,
+    h.STREAM_OFFSET,
+    h.DERIVED_FROM,
+    RECORD_HEADER,
+    h.REPLAYED_FROM,
+    h.REPLAYED_AT,
+    h.REPLAY_COUNT,
+    h.REFUSALS,
+    *h.LEGACY_REPLAY,
 )
 """Headers about the way of the failed message, which the notice does not continue."""
 

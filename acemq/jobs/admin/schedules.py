@@ -44,7 +44,8 @@ class Schedules:
     """
 
     def __init__(self, runtime: JobRuntime, declared: DeclaredSchedules) -> None:
-        self._runtime, self._declared = runtime, declared
+        self._runtime = runtime
+        self._declared = declared
 
     async def all(self, after: str | None = None, most: int = 100) -> list[ScheduleRecord]:
         """Return at most 200 schedules, by name. Pass the last name as `after` for the next ones."""

@@ -45,7 +45,8 @@ class Cron:
 
     def __init__(self, expression: str, zone: str = "UTC") -> None:
         """Raises `ScheduleError` for a wrong expression or an unknown zone."""
-        self.expression, self.zone = expression, zone
+        self.expression = expression
+        self.zone = zone
         self._pattern = parse(expression)
         self.tzinfo = _find_zone(zone, expression)
         self._last_matching_day: int | None = None

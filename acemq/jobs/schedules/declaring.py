@@ -53,7 +53,8 @@ class DeclaredSchedules:
     """The schedules of one program."""
 
     def __init__(self, runtime: JobRuntime, node: str) -> None:
-        self._runtime, self.node = runtime, node
+        self._runtime = runtime
+        self.node = node
         self.records: dict[str, ScheduleRecord] = {}
         self.changes = 0
         """Number of this program's declarations and edits."""

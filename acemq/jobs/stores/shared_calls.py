@@ -23,7 +23,9 @@ class SharedCalls[T, R]:
 
         `size_of` returns the characters of the payload that an item writes.
         """
-        self._send, self._most, self._size_of = send, most, size_of
+        self._send = send
+        self._most = most
+        self._size_of = size_of
         self._waiting: deque[_Call[T, R]] = deque()
         self._task: asyncio.Task[None] | None = None
 

@@ -42,7 +42,8 @@ class Arguments:
     def __init__(self, task: str, function: Callable[..., Any], codecs: Codecs) -> None:
         if codecs.is_async:
             raise ConfigurationError("this codec has to be awaited, which a call of a task cannot do; give another one")
-        self._task, self._codecs = task, codecs
+        self._task = task
+        self._codecs = codecs
         parameters, marked = _parameters(task, function)
         try:
             self.dependencies = dependencies_of_task(function)

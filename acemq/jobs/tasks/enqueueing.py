@@ -69,8 +69,11 @@ class JobHandle[R = Any]:
     def __init__(
         self, runtime: ClientRuntime, id: str, task: str, queue: str, was_new: bool, created_at: datetime | None = None
     ) -> None:
-        self._runtime, self._created_at = runtime, created_at
-        self.id, self.task, self.queue = id, task, queue
+        self._runtime = runtime
+        self._created_at = created_at
+        self.id = id
+        self.task = task
+        self.queue = queue
         self.was_new = was_new
         """False if another job has the dedupe key. `id` is that job."""
 

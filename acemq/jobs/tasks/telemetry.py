@@ -28,8 +28,18 @@ MAX_QUEUES = 100
 MAX_TASKS = 500
 
 COUNTERS = (
-    *("enqueued", "duplicate", "run", "dead", "conflict", "recovered", "breaker", "idempotency"),
-    *("heartbeat.failed", "lease.lost", "abandoned", "tick"),
+    "enqueued",
+    "duplicate",
+    "run",
+    "dead",
+    "conflict",
+    "recovered",
+    "breaker",
+    "idempotency",
+    "heartbeat.failed",
+    "lease.lost",
+    "abandoned",
+    "tick",
 )
 _ENQUEUE = {"messaging.system": "acemq_jobs", **operation("publish", "send")}
 _RUN = {"messaging.system": "acemq_jobs", **operation("process", "process")}
@@ -96,10 +106,8 @@ class JobTelemetry:
         self._tracer = tracer_provider.get_tracer(SCOPE)
         meter = BufferedMeter.of(meter_provider)
         self._counters = {name: meter.create_counter(f"acemq.job.{name}.total") for name in COUNTERS}
-        self._duration, self._wait = (
-            meter.create_histogram(name, "s", buckets=LONG_DURATION_BUCKETS)
-            for name in ("acemq.job.run.duration", "acemq.job.wait.duration")
-        )
+        self._duration = meter.create_histogram("acemq.job.run.duration", "s", buckets=LONG_DURATION_BUCKETS)
+        self._wait = meter.create_histogram("acemq.job.wait.duration", "s", buckets=LONG_DURATION_BUCKETS)
         self.tracing = is_sdk(tracer_provider)
         self.metering = is_sdk(meter_provider)
         self._has_begun = True

@@ -41,7 +41,8 @@ class JobWatch(AsyncGenerator[JobUpdate]):
         self, get: Callable[[JobStore, bool], Awaitable[JobRecord]], poll: Callable[[_Read], Awaitable[JobUpdate]]
     ) -> None:
         """`get` learns whether the caller is waiting. `poll` repeats a read until that returns an update."""
-        self._get, self._poll = get, poll
+        self._get = get
+        self._poll = poll
         self._last: JobUpdate | None = None
         self._is_over = False
         self._run: tuple[int, JobState] | None = None

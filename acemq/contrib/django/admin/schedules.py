@@ -123,8 +123,9 @@ class ScheduleAdmin(StoreAdmin):
             ("task", record.call.task),
             ("queue", record.call.queue),
             ("arguments", record.call.payload),
-            *([("declared", _DECLARED)] if record.declared else []),
         ]
+        if record.declared:
+            facts.append(("declared", _DECLARED))
         past = ask(project, lambda jobs: ops.history(jobs, record.name, HISTORY_ROWS)).rows
         occurrences = [(each.due_at, each.outcome, job(each.job_id), each.triggered_by) for each in past]
         acts = ask(project, lambda jobs: ops.audit_of(jobs, record.name, HISTORY_ROWS))

@@ -152,7 +152,8 @@ class FetchAllowance:
     """The starts that the rate limits leave for one fetch. Nothing is reserved: the start counts."""
 
     def __init__(self, starts: StartTimes, request: JobFetchRequest, now: datetime) -> None:
-        self._starts, self._now = starts, now
+        self._starts = starts
+        self._now = now
         self._of_tasks: Mapping[str, RateLimit] = request.rates
         self._of_groups = request.group_rates
         self._taken: Counter[str] = Counter()

@@ -98,7 +98,9 @@ class Subqueue(JobHeap):
 
     def __init__(self, task: str, node: str, priority: int) -> None:
         super().__init__()
-        self.task, self.node, self.priority = task, node, priority
+        self.task = task
+        self.node = node
+        self.priority = priority
 
     def add(self, row: JobRow, now: Callable[[], datetime]) -> None:
         self.push(row)

@@ -23,8 +23,21 @@ from acemq.jobs.stores.sql.waits import come_back, find_jobs, join_lock
 from acemq.jobs.values import DeadReason
 
 _COLUMNS = (
-    *("id", "queue", "task", "node", "rank_key", "state", "reason", "fence", "attempt"),
-    *("lock_key", "after_end", "awaited", "dedupe_key", "dedupe_until", "headers"),
+    "id",
+    "queue",
+    "task",
+    "node",
+    "rank_key",
+    "state",
+    "reason",
+    "fence",
+    "attempt",
+    "lock_key",
+    "after_end",
+    "awaited",
+    "dedupe_key",
+    "dedupe_until",
+    "headers",
 )
 
 
@@ -34,7 +47,9 @@ class _LockedJobs:
     def __init__(self, tx: JobTransaction, ids: Sequence[str]) -> None:
         self._tx = tx
         self._left = set(ids)
-        self.active, self.done, self.dead = map(self._lock, (tx.tables.jobs, tx.tables.done, tx.tables.dead))
+        self.active = self._lock(tx.tables.jobs)
+        self.done = self._lock(tx.tables.done)
+        self.dead = self._lock(tx.tables.dead)
         self.busy = set(find_jobs(tx, self._left))
         self.deleted = self._left - self.busy
 

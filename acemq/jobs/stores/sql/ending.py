@@ -38,9 +38,26 @@ _FOUND_BY_POLLS = MINUTE
 """A suspension of this length is not announced. Its worker fetches anyway, and others learn its end from a poll."""
 
 DECIDING = (
-    *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
-    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "lock_key", "awaited"),
-    *("dedupe_key", "dedupe_until", "requeued_by"),
+    "id",
+    "queue",
+    "task",
+    "fence",
+    "state",
+    "attempt",
+    "interruptions",
+    "worker",
+    "started_at",
+    "eligible_since",
+    "max_attempts",
+    "max_age",
+    "retry_after_crash",
+    "cancel_at",
+    "due_at",
+    "lock_key",
+    "awaited",
+    "dedupe_key",
+    "dedupe_until",
+    "requeued_by",
 )
 """Columns on which the end of a run depends."""
 _WAITING_OF: dict[JobView | None, int] = {None: 0} | {view: number for number, view in DELAY_VIEWS.items()}

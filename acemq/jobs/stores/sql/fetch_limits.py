@@ -48,7 +48,8 @@ class FetchLimits:
     """
 
     def __init__(self, tx: JobTransaction, wanted: int) -> None:
-        self._tx, self._wanted = tx, wanted
+        self._tx = tx
+        self._wanted = wanted
         self._starts: dict[str, int] = {}
         self._costs: Counter[str] = Counter()
         """How much of each rate the chosen jobs take. `_starts` has how much it allows."""

@@ -44,8 +44,21 @@ _SIZE_STEP = 20
 
 
 _FETCHED_COLUMNS = (
-    *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
-    *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids", "requeued_by"),
+    "id",
+    "queue",
+    "rank_key",
+    "due_at",
+    "created_at",
+    "scheduled_for",
+    *PERMIT_COLUMNS,
+    "occurrence",
+    "payload",
+    "content_type",
+    "headers",
+    "tags",
+    "created_by",
+    "after_ids",
+    "requeued_by",
 )
 _order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
 

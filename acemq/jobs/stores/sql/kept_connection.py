@@ -39,7 +39,8 @@ class KeptDriverConnection:
 
     def __init__(self, database: JobDatabase, *, keeps: bool) -> None:
         """`keeps`: false if the pool cannot spare a connection. Each call then borrows one."""
-        self._database, self._keeps = database, keeps
+        self._database = database
+        self._keeps = keeps
         self._is_psycopg = database.engine.dialect.driver == "psycopg"
         self._lock = asyncio.Lock()
         self._connection: AsyncConnection | None = None
@@ -126,11 +127,13 @@ class KeptDriverConnection:
         driver: Any = (await self._connection.get_raw_connection()).driver_connection
         self._driver = driver
         if self._is_psycopg:
-            self._query, self._is_ended = partial(_query_psycopg, driver), partial(is_ended_by_server, driver)
+            self._query = partial(_query_psycopg, driver)
+            self._is_ended = partial(is_ended_by_server, driver)
             # SQLAlchemy undoes this when the connection returns to the pool.
             await self._connection.execution_options(isolation_level="AUTOCOMMIT")
         else:
-            self._query, self._is_ended = driver.fetch, driver.is_closed
+            self._query = driver.fetch
+            self._is_ended = driver.is_closed
         if self._keeps and not self._is_ended():
             # A pooler such as PgBouncer reports a process id of its own, and shares the session with other clients.
             (session,) = await self._query("SELECT pg_backend_pid() AS id")

@@ -174,9 +174,27 @@ def to_record(place: Place, row: Row) -> JobRecord:
     values: Values = {
         name: row[name]
         for name in (
-            *("id", "task", "queue", "node", "fence", "attempt", "max_attempts", "interruptions", "worker"),
-            *("progress", "progress_note", "cancel_note", "requeued_by", "last_error", "schedule", "occurrence"),
-            *("created_by", "dedupe_key", "payload", "content_type", "revision"),
+            "id",
+            "task",
+            "queue",
+            "node",
+            "fence",
+            "attempt",
+            "max_attempts",
+            "interruptions",
+            "worker",
+            "progress",
+            "progress_note",
+            "cancel_note",
+            "requeued_by",
+            "last_error",
+            "schedule",
+            "occurrence",
+            "created_by",
+            "dedupe_key",
+            "payload",
+            "content_type",
+            "revision",
         )
     }
     times = ("due_at", "created_at", "eligible_since", "started_at", "scheduled_for")

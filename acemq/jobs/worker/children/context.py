@@ -37,7 +37,9 @@ class ChildRun:
     restarts = 0
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:
-        self.call, self.arguments, self._channel = call, arguments, channel
+        self.call = call
+        self.arguments = arguments
+        self._channel = channel
         self.worker = call.worker
         self._progress: Progress | None = None
         self._talking = threading.Lock()

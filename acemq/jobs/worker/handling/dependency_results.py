@@ -41,7 +41,8 @@ class DependencyResults(Mapping[str, Any]):
         self, after: Sequence[str], kept: Mapping[str, TaskResult], missing: Sequence[str], runtime: JobRuntime
     ) -> None:
         self._kept = {job_id: kept[job_id] for job_id in after if job_id in kept}
-        self._missing, self._runtime = missing, runtime
+        self._missing = missing
+        self._runtime = runtime
 
     def __getitem__(self, job_id: str) -> Any:
         if job_id not in self._kept:

@@ -25,7 +25,8 @@ class OnceTask(Task[..., Any]):
     ) -> None:
         if defaults.process:
             raise TaskDefinitionError(f"task {name!r} has once(), but a child cannot end its job; remove process=True")
-        self._written, self._once = written, once
+        self._written = written
+        self._once = once
         function = once.for_task(written, enqueuer.runtime.own_store)
 
         def call_plain(*context: object, **_: object) -> Any:

@@ -41,7 +41,10 @@ class BreakerReports:
     """The reports of one worker. One that fails is dropped: it may have been counted, and later runs report again."""
 
     def __init__(self, store: JobStore, clock: Clock, reporter: JobReporter, fetch_again: Callable[[], None]) -> None:
-        self._store, self._clock, self._reporter, self._fetch_again = store, clock, reporter, fetch_again
+        self._store = store
+        self._clock = clock
+        self._reporter = reporter
+        self._fetch_again = fetch_again
         self._successes = Counter[_Key]()
         self._failures = Counter[_Key]()
         self._has_successes = asyncio.Event()

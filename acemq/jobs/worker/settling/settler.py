@@ -38,7 +38,9 @@ class JobSettler:
 
     def __init__(self, store: JobStore, outage: Outage, settled: Callable[[JobRun, JobOutcome, bool], None]) -> None:
         """`settled` is told of each outcome whether it was recorded."""
-        self._store, self._outage, self._settled = store, outage, settled
+        self._store = store
+        self._outage = outage
+        self._settled = settled
         self._waiting: deque[Ended] = deque()
         self._added = asyncio.Event()
 

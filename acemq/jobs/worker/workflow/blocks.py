@@ -25,7 +25,8 @@ _IN_BLOCK = f"{PREFIX}in block "
 
 class Blocks:
     def __init__(self, worker: WorkerContext, journal: Journal) -> None:
-        self._worker, self._journal = worker, journal
+        self._worker = worker
+        self._journal = journal
 
     def current(self) -> OpenBlock | None:
         """Return the open block of the caller's thread."""

@@ -15,9 +15,11 @@ do
   function Source:pop(wanted)
     local id = id_in_subqueue(self.head)
     use_room(self.limits, id)
-    self.taken, self.position = self.taken + 1, self.position + 1
+    self.taken = self.taken + 1
+    self.position = self.position + 1
     if not self.ahead[self.position] then
-      self.ahead, self.position = self.jobs:slice(self.taken, self.taken + min(wanted, 16 * self.taken) - 1), 1
+      self.ahead = self.jobs:slice(self.taken, self.taken + min(wanted, 16 * self.taken) - 1)
+      self.position = 1
     end
     self.head = self.ahead[self.position]
     return id

@@ -28,7 +28,8 @@ do
     while not self.head and self.ahead[1] and outdated_left > 0 do
       if not self.ahead[self.position] then
         local last, most = self.ahead[self.position - 1], min(4 * #self.ahead, MAX_READ_AHEAD)
-        self.ahead, self.position = self.turns:after(last, most, self.beginning .. LAST_BYTE), 1
+        self.ahead = self.turns:after(last, most, self.beginning .. LAST_BYTE)
+        self.position = 1
       end
       local entry = self.ahead[self.position]
       local due_entry = entry and sub(entry, #self.beginning + 1)

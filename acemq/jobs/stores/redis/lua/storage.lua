@@ -114,7 +114,8 @@ do
   end
 
   function Index:delete()
-    self.is_deleted, self.changes = true, {}
+    self.is_deleted = true
+    self.changes = {}
   end
 
   -- `has` and `first` see the changes of this step. The other reads do not.
