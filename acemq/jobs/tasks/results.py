@@ -279,9 +279,8 @@ def class_name(kind: type) -> str:
     return f"{kind.__module__}:{kind.__qualname__}"
 
 
-def subclasses_of(base: type) -> list[type]:
-    direct: list[type] = type.__subclasses__(base)
-    return [each for kind in direct for each in (kind, *subclasses_of(kind))]
+def subclasses_of(base: type[object]) -> list[type]:
+    return [each for kind in type.__subclasses__(base) for each in (kind, *subclasses_of(kind))]
 
 
 def result_type(function: Callable[..., object], *classes: type) -> Any:

@@ -334,7 +334,7 @@ def _has_turns(tables: JobTables, number: int) -> sa.ColumnElement[bool]:
 
 
 @lru_cache(maxsize=8)
-def _select_due(tables: JobTables) -> sa.Select[Any]:
+def _select_due(tables: JobTables) -> sa.Select[*tuple[Any, ...]]:
     c = tables.jobs.c
     found = sa.select(*c[_FETCHED_COLUMNS], _next_fence(tables).label("fence"))
     return found.where(c.state + 0 == PENDING, c.due_at <= sa.bindparam("now"))  # the sum leaves only the primary key
@@ -359,7 +359,7 @@ def _next_fence(tables: JobTables) -> sa.ColumnElement[int]:
     return sa.case((fence < least, least), else_=fence + 1)
 
 
-def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[Any]) -> sa.Select[Any]:
+def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[Any]) -> sa.Select[*tuple[Any, ...]]:
     c = tables.jobs.c
     return (
         sa.select(*columns)

@@ -202,7 +202,7 @@ def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
     return owners
 
 
-def _select_owners(t: sa.Table, keys: Sequence[_Key]) -> sa.Select[Any]:
+def _select_owners(t: sa.Table, keys: Sequence[_Key]) -> sa.Select[*tuple[Any, ...]]:
     tasks = groupby(keys, itemgetter(0))
     named = ((t.c.task == task) & t.c.dedupe_key.in_([key for _, key in alike]) for task, alike in tasks)
     return sa.select(*t.c["task", "dedupe_key", "job_id"]).where(sa.or_(*named))

@@ -109,7 +109,7 @@ def state_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[JobState | Non
 
 
 def statuses(tx: JobTransaction, ids: Sequence[str]) -> dict[str, JobStatus]:
-    def select(t: sa.Table, state: sa.ColumnElement[int]) -> sa.Select[Any]:
+    def select(t: sa.Table, state: sa.ColumnElement[int]) -> sa.Select[*tuple[Any, ...]]:
         of_death = ((t.c[name] if t is tx.tables.dead else sa.null()).label(name) for name in ("reason", "error_type"))
         same = t.c["id", "task", "fence", "attempt", "dedupe_key", "cancel_note"]
         return sa.select(*same, state.label("state"), *of_death).where(tx.by_id(t, ids))
