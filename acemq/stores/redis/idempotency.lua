@@ -19,7 +19,7 @@ local function digits(number)
   return string.format('%.0f', number)
 end
 
--- The rule of `acemq.core.notes.is_conflict`. A program's fingerprint is a hash, and a note is shorter.
+-- The rule of `is_conflict` in claim_fingerprints.py. A program's fingerprint is a hash, and a note is shorter.
 local function is_conflict(given, known)
   if given == '' or not known or known == '' or given == known then
     return false
