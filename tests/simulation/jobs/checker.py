@@ -530,7 +530,7 @@ def operators_are_obeyed(scenario, history):
     """A pause, a cap and a cancellation keep jobs from starting.
 
     operating.md: "No job starts while its queue is paused or has reached its cap of running jobs."
-    operating.md: "A new cap holds from the next fetch."
+    operating.md: "A new cap applies from the next fetch."
     operating.md: "a waiting job is dead at once; a running one is cancelled within about a second"
     """
     for start in history.starts():

@@ -52,7 +52,7 @@ def groups_keep_their_rates(scenario, history):
     """No job starts while its group has no rate left, or is held after a throttled failure.
 
     limits.md: "A job starts as long as some budget remains, and is then charged its full cost."
-    limits.md: "With a `group_rate`, that holds the job's group on all workers, for those seconds"
+    limits.md: "With a `group_rate`, the job's whole group is then rate-limited on all workers, for those seconds"
     """
     if history.happened({"clock_ahead", "clock_back"}):
         return

@@ -227,7 +227,7 @@ def dead_letters_are_deserved(scenario, history):
     retries.md: "After the last attempt, the message goes to the dead-letter queue"
     retries.md: "messages that a handler parked, or whose body could not be decoded"
     retries.md: "`message.failure` says what happened"
-    retries.md: "So the consumer finds out which one is at fault"
+    retries.md: "So the consumer finds out which one causes it"
     ordered.md: "After its last attempt, a failed message halts its partition."
     """
     for letter in history.dead_letters:
@@ -345,7 +345,7 @@ def _counts_as_crash(history, delivery):
 
 
 def _is_at_fault(history, delivery):
-    # retries.md: "A message is also dead-lettered if its handler releases it 15 times."
+    # retries.md: "A message is also dead-lettered if its handler returns `Ack.release()` 15 times."
     # retries.md: "A message whose handler crashes the process returns each time."
     runs = history.runs_in(delivery)
     if any(run.result in ("release", "crash", "killed") for run in runs):
