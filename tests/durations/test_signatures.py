@@ -81,7 +81,7 @@ def is_of_a_port(owner, name):
 
 def constructor_of(struct):
     """The constructor as type checkers see it: the fields, or the `__init__` that is declared for them."""
-    fields = texts_of(struct)
+    fields = {name: hint for base in reversed(struct.__mro__) for name, hint in texts_of(base).items()}
     assert "Duration" not in str(fields), f"readers of {struct.__name__} need a timedelta; see convert_durations"
     if not any("timedelta" in hint for hint in fields.values()) or struct.__name__ in RESULTS:
         return fields
