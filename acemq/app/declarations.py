@@ -41,7 +41,7 @@ URL_VARIABLE = "ACEMQ_URL"
 _LONGEST_DRAIN = timedelta(days=365)
 
 
-class Declarations:
+class AppDeclarations:
     """Everything that an `App` has collected. A module may add to it until a run starts the handlers."""
 
     def __init__(self, url: str | None, options: ConnectOptions) -> None:
