@@ -265,9 +265,8 @@ async def test_the_message_that_waits_can_be_seen_before_its_skip(shop, short_pa
         await until(lambda: imports.tries > 1)
         amy, viewer = (Visitor(Deck(imports.app, authorize=by_header), role) for role in ("purge", "view"))
         queue, tree = await amy.open("queues/ordered/imports"), await amy.open("explain/m-9")
-        assert "987654321" in (await amy.press(queue, "Skip the message")).text  # The process itself shows it.
-        for page in (queue, tree):
-            assert ("987654321" in page.text, "no copy of the body" in page.text) == (has_copy, not has_copy)
+        for page in (queue, tree, await amy.press(queue, "Skip the message")):  # The process itself shows the body.
+            assert ("987654321" in page.text, "as it was sent" in page.text) == (True, False)
         assert ("Waits for room in imports, partition 0" in tree.text, "Resume" in tree.text) == (True, False)
         for address in ("queues/ordered/imports", "explain/m-9"):
             assert "987654321" not in (await viewer.open(address)).html
