@@ -155,15 +155,3 @@ def store_monthly(month):
         job.step_sync("label", pack.func, f"month {month}")
     job.sleep_sync("month", timedelta(days=30))
     return restart(store_monthly, month=month + 1)
-
-
-@get_jobs().once()
-def pack_once(label: str) -> None:
-    Parcel.objects.create(label=label)
-
-
-@task
-@task_options(atomic=True)
-def store_atomically(month):
-    current_job().step_sync("label", pack_once, f"month {month}")
-    return None if month else restart(store_atomically, month=1)

@@ -34,7 +34,7 @@ from acemq.errors import FatalError, JobFailedError, JobRefusedError, NotWaiting
 from acemq.jobs import BlockingJobs, Dedupe, Jobs, Until
 from acemq.jobs.jobs import tasks_of
 from acemq.testing import MessageHarness
-from depot import tasks
+from depot import atomic_tasks, tasks
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, dispatch, echo, fail, flaky, give, look_around, pack, pack_async
 
@@ -113,7 +113,7 @@ class Waiting(WithHarness):
         assert (result.kwargs, result.is_finished) == ({"month": 2}, False)
 
     def test_an_atomic_task_cannot_restart_as_that_would_undo_its_steps(self):
-        result = self.ended(tasks.store_atomically.enqueue(month=0))
+        result = self.ended(atomic_tasks.store_atomically.enqueue(month=0))
         assert (labels(), result.status, result.kwargs) == ([], "FAILED", {"month": 0})
         assert "leave out atomic=True" in result.errors[0].traceback
 
