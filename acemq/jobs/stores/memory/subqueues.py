@@ -253,7 +253,7 @@ def groups_in_turn(
 
 
 class ActiveJobs:
-    """Jobs that have not ended. `put` and `take` keep every index right, whatever the state."""
+    """Jobs that have not ended. `put` and `take` update all indexes, for a job in any state."""
 
     def __init__(self, now: Callable[[], datetime]) -> None:
         self._now = now
