@@ -19,6 +19,7 @@ from tests.support.waiting import LIMIT_SECONDS, until
 
 ROOT = Path(__file__).parents[2]
 STARTS_WITHIN = LIMIT_SECONDS
+MOST_DEATHS = 20
 
 
 class Worker:
@@ -73,6 +74,10 @@ class Worker:
         await until(lambda: not self.is_running, within=within)
         return self.exit_code
 
+    async def ends_before(self, done: Callable[[], bool]) -> bool:
+        await until(lambda: not self.is_running or done())
+        return not self.is_running
+
     def last_words(self) -> str:
         return self._output.read_text(errors="replace")[-4_000:]
 
@@ -102,20 +107,12 @@ class Workers:
         self._all.callback(worker.bury)
         return worker
 
-    async def supervise(self, done: Callable[[], bool], url: str, *, within: float, **plan: Any) -> list[int]:
+    async def supervise(self, done: Callable[[], bool], url: str, **plan: Any) -> list[int]:
         """Start a worker whenever there is none, until `done`; the exit codes of those that died."""
         deaths: list[int] = []
-        current = self.start(url, **plan)
-
-        def look() -> bool:
-            nonlocal current
-            if not current.is_running:
-                deaths.append(current.exit_code)
-                current = self.start(url, **plan)
-            return done()
-
-        look.__qualname__ = f"supervised until {done.__qualname__}"
-        await until(look, within=within)
+        while await (worker := self.start(url, **plan)).ends_before(done):
+            deaths.append(worker.exit_code)
+            assert len(deaths) <= MOST_DEATHS, worker.last_words()
         return deaths
 
     def __enter__(self) -> Self:

@@ -206,7 +206,7 @@ async def test_a_message_that_kills_its_process_ends_in_the_dead_letters_and_the
         return foreign.depth(f"{queue}.dlq") > 0
 
     consume = [Watched(queue, max_deliveries=3)]
-    deaths = await workers.supervise(is_disarmed, rabbit_url, within=30, consume=consume)
+    deaths = await workers.supervise(is_disarmed, rabbit_url, consume=consume)
     assert deaths == [9, 9, 9]
     await until(lambda: foreign.depth(queue) == 0)
     (letter,) = foreign.take(f"{queue}.dlq")

@@ -143,7 +143,7 @@ async def test_what_kills_its_process_ends_in_the_dead_letters_before_the_broker
         ids = [receipt.message_id for receipt in await mq.send_many(limited, [Job("bomb"), *[Job("pass")] * 5])]
     foreign.declare(f"{limited}.dlq")
     deaths = await workers.supervise(
-        lambda: foreign.depth(f"{limited}.dlq") > 0, rabbit_url, within=140, consume=[Watched(limited)]
+        lambda: foreign.depth(f"{limited}.dlq") > 0, rabbit_url, consume=[Watched(limited)]
     )
     assert deaths == [9] * 15
     (letter,) = foreign.take(f"{limited}.dlq")
