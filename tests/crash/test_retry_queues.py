@@ -89,8 +89,6 @@ async def test_a_broker_killed_while_scheduled_messages_come_due_loses_none(star
 async def test_a_node_of_three_killed_while_retries_come_due_loses_none(cluster: list[RabbitMQ]) -> None:
     first, *others = cluster
     assert first.ctl("cluster_status").count("test_") > 3
-    for node in others:  # milliseconds to wait for a confirm; 180,000 by default
-        node.ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 5000).")
     async with acemq.connect(first.url, reconnect=QUICK) as mq:
         await mq.declare(Topology().queue("orders", retry=POLICY))
     async with acemq.connect(others[0].url, reconnect=QUICK) as mq, AsyncExitStack() as stack:

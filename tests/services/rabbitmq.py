@@ -335,6 +335,8 @@ def _advanced_config(settings: Mapping[str, Setting]) -> str:
         "disk_free_limit": 50_000_000,
         "default_pass": f'<<"{PASSWORD}">>',
         "quorum_tick_interval": timedelta(milliseconds=500),
+        # As the manual advises. By default, a retry that comes due as a node stops or starts can wait three minutes.
+        "dead_letter_worker_publisher_confirm_timeout": timedelta(seconds=10),
         **settings,
     }
     terms = ", ".join(f"{{{name}, {_erlang(value)}}}" for name, value in every.items())

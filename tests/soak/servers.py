@@ -132,12 +132,7 @@ def _obtain(name):
         if not os.environ.get(BIN_VARIABLE):
             (program,) = (each for each in NEWEST.servers if each.variable == BIN_VARIABLE)
             os.environ[BIN_VARIABLE] = str(install_program(program))
-        # As docs/transports/rabbitmq.md advises. By default, a retry that is due as a node stops waits three minutes.
-        return (
-            RabbitMQCluster(dead_letter_worker_publisher_confirm_timeout=10_000)
-            if name == RABBITMQ_CLUSTER
-            else RabbitMQ.obtain()
-        )
+        return RabbitMQCluster() if name == RABBITMQ_CLUSTER else RabbitMQ.obtain()
     return RedisServer.obtain(appendonly="no" if name == WITHOUT_DISK else "yes", appendfsync="always")
 
 
