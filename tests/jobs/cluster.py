@@ -9,8 +9,8 @@ from contextlib import AsyncExitStack, closing, contextmanager
 from datetime import UTC, datetime, timedelta
 
 import msgspec
-import pytest
 import sqlalchemy as sa
+lazy import pytest
 
 from acemq.core.clock import SystemClock
 from acemq.jobs import JobFilter, Jobs, Place
@@ -19,8 +19,8 @@ from tests.crash.process import Workers
 from tests.jobs.databases import changed, job_store, sync_engine
 from tests.jobs.program import Plan, Tasks
 from tests.support.proxy import Proxy
-from tests.support.tiers import full_after
 from tests.support.waiting import until, until_async
+lazy from tests.support.tiers import full_after
 
 SERVERS = ("postgresql", "mariadb")
 BUG = "a bug in acemq"

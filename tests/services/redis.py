@@ -13,8 +13,8 @@ from functools import cache
 from typing import Any
 from urllib.parse import quote
 
-import trustme
-from redis import Connection, RedisError, SSLConnection
+lazy import trustme
+lazy from redis import Connection, RedisError, SSLConnection
 
 from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, free_ports
 

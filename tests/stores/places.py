@@ -9,12 +9,12 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import patch
+lazy from unittest.mock import patch
 
-import pytest
 from sqlalchemy import event, text
 from sqlalchemy.engine import Engine
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
+lazy import pytest
 
 from acemq import (
     DbIdempotencyStore,
@@ -23,15 +23,15 @@ from acemq import (
     MemoryIdempotencyStore,
     MemoryOutboxStore,
     OutboxRecord,
-    RedisIdempotencyStore,
     with_savepoints,
 )
-from acemq._drivers.redis import LuaScript
 from acemq.core.clock import MovableClock
 from acemq.core.envelope import from_millis, to_millis
-from acemq.stores.redis import idempotency as redis_idempotency
 from acemq.stores.sql import store_engine
 from tests.services import MariaDB, RedisServer
+lazy from acemq import RedisIdempotencyStore
+lazy from acemq._drivers.redis import LuaScript
+lazy from acemq.stores.redis import idempotency as redis_idempotency
 
 type Outbox = DbOutboxStore | MemoryOutboxStore
 DATABASES = ("sqlite", "postgresql", "mariadb")

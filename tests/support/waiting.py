@@ -5,10 +5,10 @@ import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
-import pytest
+lazy import pytest
 
 from acemq import Backoff
-from tests.support.virtual_time import is_virtual
+lazy from tests.support.virtual_time import is_virtual
 
 LIMIT_SECONDS = 30
 LIMIT = timedelta(seconds=LIMIT_SECONDS)
