@@ -61,6 +61,12 @@ async def test_only_a_plain_function_is_accepted(call):
             CALLS[call](mq, 5)
 
 
+async def test_a_retry_for_that_takes_only_the_error_is_refused():
+    async with acemq.connect("memory://") as mq:
+        with pytest.raises(ConfigurationError, match=r"retry_for=.* must be a function of \(message, error\)"):
+            mq.consume("orders", int, handle, retry_for=lambda error: None)
+
+
 async def test_an_async_listener_is_reported_and_fails_no_message(caplog):
     async with MessageHarness() as h:
         await h.mq.declare(acemq.Topology().queue("orders"))

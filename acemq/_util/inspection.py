@@ -249,6 +249,14 @@ def check_plain_function(option: str, function: object, task: str) -> None:
         )
 
 
+def check_parameters(option: str, function: Callable[..., object], *parameters: str) -> None:
+    """Refuse what cannot be called with these parameters. It would fail with each job or message."""
+    try:
+        signature_of(function, follow_wrapped=False).bind(*parameters)
+    except TypeError, ValueError:
+        raise ConfigurationError(f"{option}={function!r} must be a function of ({', '.join(parameters)})") from None
+
+
 # Protocols
 
 

@@ -12,7 +12,6 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from acemq._util.checks import check_count, check_kind
-from acemq._util.inspection import signature_of
 from acemq.core.clock import Duration, check_duration, convert_durations
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, JobRefusedError
@@ -143,14 +142,6 @@ def check_choice[E: StrEnum](option: str, value: str, choices: type[E]) -> E:
         return choices(value)
     except ValueError:
         raise ConfigurationError(f"{option}={value!r} must be one of: {', '.join(choices)}") from None
-
-
-def check_function(option: str, function: Callable[..., object], *parameters: str) -> None:
-    """Refuse what cannot be called with these parameters. It would fail with each job."""
-    try:
-        signature_of(function, follow_wrapped=False).bind(*parameters)
-    except TypeError, ValueError:
-        raise ConfigurationError(f"{option}={function!r} must be a function of ({', '.join(parameters)})") from None
 
 
 def check_breaker(breaker: Breaker) -> None:

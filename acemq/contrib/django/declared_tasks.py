@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from acemq._util.annotations import Annotations
 from acemq._util.checks import check_kind
-from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq._util.inspection import check_parameters, check_plain_function, is_async, signature_of
 from acemq.codec.changes import find_changes
 from acemq.contrib.django.history import History
 from acemq.contrib.django.store import DjangoJobStore
@@ -26,7 +26,7 @@ from acemq.errors import ConfigurationError, DecodeError, EncodeError, FatalErro
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs import Task as JobTask
 from acemq.jobs.jobs import runtime_of
-from acemq.jobs.limits import LONGEST_DELAY, check_function
+from acemq.jobs.limits import LONGEST_DELAY
 from acemq.jobs.tasks.results import declares_restart
 from acemq.jobs.tasks.task import warn_of_steps_in_process
 from acemq.jobs.worker.once import once_of
@@ -133,7 +133,7 @@ class DeclaredTasks:
                 raise ConfigurationError("it has once(), but a child cannot end its job; remove process=True")
             if on_death is not None:
                 check_plain_function("on_death", on_death, "takes a TaskResult, and may enqueue a task")
-                check_function("on_death", on_death, "result")
+                check_parameters("on_death", on_death, "result")
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
             call = kind(self._alias, task, self._store.alias if is_atomic else None)
             call.once = once.for_task(task.func, runtime_of(self._jobs).own_store) if once else None

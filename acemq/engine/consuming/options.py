@@ -5,7 +5,7 @@ from datetime import timedelta
 from typing import Any, Literal, TypedDict
 
 from acemq._util.checks import check_option_kinds, check_option_names, check_option_types, check_range
-from acemq._util.inspection import check_plain_function
+from acemq._util.inspection import check_parameters, check_plain_function
 from acemq.codec import AnyCodec
 from acemq.core.claims.idempotency import Idempotency, IdempotencyStore
 from acemq.core.clock import Duration, check_duration
@@ -148,6 +148,7 @@ def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> 
         raise ConfigurationError(f"expired={options.get('expired')!r} must be 'dead_letter' or 'drop'")
     if (ask := options.get("retry_for")) is not None:
         check_plain_function("retry_for", ask, "takes the message and the error")
+        check_parameters("retry_for", ask, "message", "error")
     if options.get("exclusive") and not can.exclusive:
         raise CapabilityError(can.transport, "exclusive consumers", "exclusive=True")
     if "priority" in options and not can.consumer_priority:
