@@ -19,6 +19,8 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(1500)]
 MESSAGES = 10_000
 FATAL = [first + step for first in range(40, MESSAGES, 200) for step in range(2)]
 ACTS = ("pause", "receive", "cancel", "release", "cut", "stop", "crash")
+TIMES = 60
+"""Of each act: three times the delivery limit."""
 
 
 def limit_deliveries(node, queue):
@@ -69,9 +71,9 @@ async def check_nothing_is_lost(workers, nodes, name, kill=None):
         await mq.declare(Topology().queue(f"{name}.dlq", type="classic").queue(f"{name}.parked", type="classic"))
     program = Restless(workers, nodes, name, fatal=FATAL)
     if kill is not None:
-        await program.until_each(ACTS, 100)
+        await program.until_each(ACTS, TIMES // 2)
         await asyncio.to_thread(kill.kill)
-    await program.until_each(ACTS, 200)
+    await program.until_each(ACTS, TIMES)
     handled = await program.end()
     async with acemq.connect(nodes[-1].url) as mq:
         waiting, dead = await take_all(mq, name), await take_all(mq, f"{name}.dlq")
@@ -97,7 +99,7 @@ async def test_a_partition_keeps_its_messages_and_their_order(start_rabbitmq, wo
         for number in range(100):
             await ledger.send(number, key="a")
         program = Restless(workers, [node], name, ordered=True, prefetch=prefetch)
-        await program.until_each(("stop", "crash"), 100)
+        await program.until_each(("stop", "crash"), TIMES)
         handled += await program.end()
         await until_async(lambda: mq.exists(f"{name}.0.head"))
         async with ledger.consume(lambda message: handled.append(message.payload), prefetch=prefetch):

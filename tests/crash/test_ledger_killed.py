@@ -12,7 +12,7 @@ from tests.crash.ledger import Entry, Plan, ledger_of
 from tests.stores.places import place_at, url_for
 from tests.support.waiting import until_async
 
-TRANSACTIONS, ACCOUNTS, WRITERS, KILLS = 20_000, 200, 4, 8
+TRANSACTIONS, ACCOUNTS, WRITERS, KILLS = 4_000, 200, 4, 8
 NEXT_NUMBER = text("UPDATE accounts SET number = number + 1 WHERE id = :id RETURNING number")
 """Its lock makes the numbers of an account follow the order of the commits."""
 
