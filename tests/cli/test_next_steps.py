@@ -165,7 +165,7 @@ def acemq_url(name):
 async def shop(mq, acemq_url, tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "shop", None)
     monkeypatch.setattr(sys, "path", [*sys.path])
-    for limit in ("jobs.LATE_AFTER", "progress.LATE_AFTER", "remedies.LATE_AFTER"):
+    for limit in ("jobs.LATE_AFTER", "broker.LATE_AFTER", "remedies.LATE_AFTER"):
         monkeypatch.setattr(f"acemq.ops.attention.{limit}", MOMENT)
     engine = sync_engine(database := f"sqlite:///{tmp_path}/shop.db")
     await mq.declare(Topology().queue("orders", dead_letter=True))
