@@ -31,14 +31,14 @@ TARGETS = {
     "control": ("control/*",),
     "cron": ("jobs/cron/*",),
     "cursors": ("deck/fields", "deck/addresses", "deck/access", "jobs/admin/readers", "jobs/values/*"),
-    "kafka": ("transports/kafka/progress",),
+    "kafka": ("transports/kafka/feed",),
     "sqs": ("transports/aws/envelope", "transports/aws/filters", "core/headers"),
     "urls": (
         "_util/urls",
         "**/address",
         "**/*registry",
         "transports/*/options",
-        "core/security/url_settings",
+        "core/security/tls",
         "_drivers/sql/*_driver*",
     ),
 }

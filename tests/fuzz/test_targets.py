@@ -12,12 +12,15 @@ from tests.fuzz.engine import Coverage, Fuzzer
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", TARGETS)
-def test_a_target_passes_its_seeds_and_is_guided_by_modules_that_exist(name):
+def test_a_target_passes_its_seeds(name):
     target = import_module(f"tests.fuzz.{name}")
     with target.checker() as check:
         for seed in (b"", *target.SEEDS):
             check(seed)
-    assert all(any(PACKAGE.glob(f"{pattern}.py")) for pattern in TARGETS[name])
+
+
+def test_the_modules_that_guide_the_targets_exist():
+    assert [each for patterns in TARGETS.values() for each in patterns if not any(PACKAGE.glob(f"{each}.py"))] == []
 
 
 def test_an_unknown_target_is_refused_with_the_known_ones():
