@@ -140,6 +140,9 @@ async def test_each_trouble_is_listed_and_fires_its_alert(url, tmp_path):
         pipe = asyncio.subprocess.PIPE
         overview = await command("overview", "--app", f"{service}:app", "--json", "--timeout", "30s", stdout=pipe)
         items = json.loads((await overview.communicate())[0])["items"]
+        for each in items:
+            if each["what"] == "unhealthy":
+                print(each["detail"])  # A row names only the process, and not the check that has failed.
         return {as_row(each["source"], each["what"], each["subject"]) for each in items}
 
     def is_scraped(query):
