@@ -12,7 +12,7 @@ from tests.crash.process import ROOT
 from tests.crash.whole_way import PARTITIONS, STEPS, TABLES, Airline, Plan
 from tests.support.waiting import until_async
 
-FLIGHTS = read_rows(ROOT / "examples/flights/data/flights-2013-01.csv")[::3]
+FLIGHTS = read_rows(ROOT / "examples/flights/data/flights-2013-01.csv")
 FLOWN = [each for each in FLIGHTS if known(each.dep_time)]
 EXPECTED = {
     "steps": sorted(
